@@ -28,6 +28,8 @@ describe('disk failures of a running node', () => {
   it('after a failed sync, the node stops with an error, and the others continue', async () => {
     await cluster.put('before', 'value');
     const follower = await cluster.follower();
+    // The program is a bundle, and the fault must reach the path that users have.
+    expect((await cluster.status(follower)).signals?.disk.hasThread).toBe(true);
     await fs.writeFile(faultFile, `${follower} EIO datasync`);
     await putWithRetries('during');
     const exit = await cluster.exitOf(follower);

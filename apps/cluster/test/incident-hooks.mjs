@@ -5,23 +5,18 @@
  * Connections are opened from the address SYNOD_HOST.
  */
 import { existsSync } from 'node:fs';
-import { open } from 'node:fs/promises';
 import { register } from 'node:module';
 import { Socket } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { injectDiskFault } from '@synod/testing/disk-faults';
 
 const isOn = (fault) => existsSync(`${process.env.SYNOD_FAULTS}.${fault}`);
 
-const file = await open(new URL(import.meta.url));
-const handles = Object.getPrototypeOf(file);
-await file.close();
-const { datasync } = handles;
-handles.datasync = async function () {
-  if (isOn('slow')) await sleep(300);
-  while (isOn('stuck')) await sleep(100);
-  if (isOn('broken')) throw Object.assign(new Error('EIO: i/o error, fdatasync'), { code: 'EIO' });
-  return datasync.call(this);
-};
+await injectDiskFault(({ name, fs }, faults) => {
+  if (name !== 'datasync') return undefined;
+  if (fs.existsSync(`${faults}.stuck`)) return 'hang';
+  if (fs.existsSync(`${faults}.broken`)) return 'EIO';
+  return fs.existsSync(`${faults}.slow`) ? 300 : undefined;
+}, process.env.SYNOD_FAULTS);
 
 globalThis.patchStore = (Store) => {
   const { apply } = Store.prototype;

@@ -28,7 +28,7 @@ export {
 export type { Clock, Defer } from './contracts/clock.js';
 export type * from './contracts/durable.js';
 export { DurableState } from './contracts/durable-state.js';
-export type { FileHandle, FileSystem } from './contracts/file-system.js';
+export type { FileCommit, FileHandle, FileSystem } from './contracts/file-system.js';
 export type { StateMachine, StateMachineRestore, Steps } from './contracts/state-machine.js';
 export type * from './contracts/transport.js';
 export {

@@ -1,13 +1,12 @@
 /** The embedded store, with all nodes in this process. */
 import { once } from 'node:events';
 import { cpSync, mkdirSync, rmdirSync } from 'node:fs';
-import { open } from 'node:fs/promises';
 import { connect as connectHttp2 } from 'node:http2';
 import { basename, join } from 'node:path';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { deferred } from '@synod/core/toolkit';
 import { Connection, openChannels } from '@synod/etcd-client/wire';
 import { readBackupHeader } from '@synod/node/backup';
+import { injectDiskFault } from '@synod/testing/disk-faults';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openSharedStore } from '../src/host/embedded-store.js';
@@ -118,12 +117,13 @@ describe('a single node', () => {
 
   it('ends a close with a limit although the disk hangs, and keeps the directory until it answers', async () => {
     const options = await single();
+    const hangs = new Int32Array(new SharedArrayBuffer(4));
+    onTestFinished(
+      await injectDiskFault(({ name }, [isOn]) => (isOn && name === 'datasync' ? 'hang' : 0), hangs),
+    );
     const store = await embed(options);
     await store.client.keys('').put('a', 1);
-    const file = await open(new URL(import.meta.url));
-    const disk = deferred();
-    const sync = vi.spyOn(Object.getPrototypeOf(file), 'datasync').mockReturnValue(disk.promise);
-    await file.close();
+    hangs[0] = 1;
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     let error: unknown;
     store.close({ timeoutMs: 0 }).catch((reason: unknown) => (error = reason));
@@ -135,8 +135,7 @@ describe('a single node', () => {
     expect(error).toMatchObject({ code: 'TIMED_OUT', message: expect.stringContaining('check its disk') });
     await expect(embed(options)).rejects.toMatchObject({ code: 'STORAGE_LOCKED' });
     // Only now, because virtual time can pass the limit before the close has reached its sync.
-    sync.mockRestore();
-    disk.resolve();
+    hangs[0] = 0;
     await store.close();
   });
 

@@ -114,8 +114,14 @@ export class StorageLostError extends SynodError {
  * @param error - Any rejection reason of a file system.
  */
 export function isOutOfSpace(error: unknown): boolean {
-  return hasCode(error, 'ENOSPC', 'EDQUOT');
+  return hasCode(error, ...outOfSpaceCodes);
 }
+
+/** Codes of the operating system for a full disk or quota. */
+export const outOfSpaceCodes: readonly string[] = ['ENOSPC', 'EDQUOT'];
+
+/** Codes of the operating system for a path that no longer leads to a file. */
+export const missingFileCodes: readonly string[] = ['ENOENT', 'ENOTDIR', 'ESTALE'];
 
 /**
  * Returns whether an error means that the process or the system has no free file descriptor.

@@ -3,7 +3,6 @@ import {
   appendFile,
   cp,
   mkdtemp,
-  open,
   readdir,
   readFile,
   rename,
@@ -15,13 +14,22 @@ import {
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NodeStorage } from '@synod/core';
+import { injectDiskFault } from '@synod/testing/disk-faults';
 import { killSubprocesses, Subprocess, waitFor } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { lockDirectory } from '../src/disk/directory-lock.js';
 import { WatchedDirectory } from '../src/disk/watched-directory.js';
 import { nodeFileSystem, openWalDirectory, StorageLockedError } from '../src/index.js';
 import { readLogEnd } from '../src/log/log-end.js';
-import { entryOf, indexesOf, rejectionOf, storeSnapshot, writeOf } from './test-storage.js';
+import {
+  entryOf,
+  indexesOf,
+  refuseThreads,
+  rejectionOf,
+  sharedFlag,
+  storeSnapshot,
+  writeOf,
+} from './test-storage.js';
 
 let directory = '';
 const segment = () => join(directory, 'wal', '00000001.log');
@@ -281,136 +289,150 @@ describe('the lock of a directory', () => {
   );
 });
 
-describe('an open storage whose files are changed by another program', () => {
-  const inside = (...names: string[]) => join(directory, 'node', ...names);
-  const log = () => inside('wal', '00000001.log');
-  const older = (...names: string[]) => join(directory, 'older', ...names);
-  const changes: Record<string, () => Promise<unknown>> = {
-    'the directory is deleted': () => rm(inside(), { recursive: true }),
-    'the directory is moved': () => rename(inside(), join(directory, 'moved')),
-    'the directory is replaced by an older copy': () =>
-      rm(inside(), { recursive: true }).then(() => rename(older(), inside())),
-    'the log is deleted': () => rm(log()),
-    'the log is truncated': () => truncate(log(), 100),
-    'the log is overwritten with an older copy': async () =>
-      writeFile(log(), await readFile(older('wal', '00000001.log'))),
-    'the identity is deleted': () => rm(inside('identity')),
-    'the lock is deleted': () => rm(inside('lock')),
-    'the lock is taken over': async () => {
-      const { size } = await stat(inside('lock'));
-      await appendFile(inside('lock'), `\n${JSON.stringify({ pid: 1, offset: size })}`);
-    },
-  };
+describe.each(['its thread', 'the pool'])(
+  'an open storage on %s whose files are changed by another program',
+  (place) => {
+    beforeEach(() => (place === 'the pool' ? refuseThreads() : undefined));
+    const inside = (...names: string[]) => join(directory, 'node', ...names);
+    const log = () => inside('wal', '00000001.log');
+    const older = (...names: string[]) => join(directory, 'older', ...names);
+    const changes: Record<string, () => Promise<unknown>> = {
+      'the directory is deleted': () => rm(inside(), { recursive: true }),
+      'the directory is moved': () => rename(inside(), join(directory, 'moved')),
+      'the directory is replaced by an older copy': () =>
+        rm(inside(), { recursive: true }).then(() => rename(older(), inside())),
+      'the log is deleted': () => rm(log()),
+      'the log is truncated': () => truncate(log(), 100),
+      'the log is overwritten with an older copy': async () =>
+        writeFile(log(), await readFile(older('wal', '00000001.log'))),
+      'the identity is deleted': () => rm(inside('identity')),
+      'the lock is deleted': () => rm(inside('lock')),
+      'the lock is taken over': async () => {
+        const { size } = await stat(inside('lock'));
+        await appendFile(inside('lock'), `\n${JSON.stringify({ pid: 1, offset: size })}`);
+      },
+    };
 
-  async function openWithOlderCopy() {
-    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
-    onTestFinished(() => void vi.useRealTimers());
-    const storage = await openWalDirectory(inside(), { reserveBytes: 1000, preallocateBytes: 10_000 });
-    await storage.save(writeOf([entryOf(1)]));
-    await storeSnapshot(storage, 1, Uint8Array.of(1));
-    await cp(inside(), older(), { recursive: true });
-    await storage.save(writeOf([entryOf(2)]));
-    return storage;
-  }
-
-  it.each(Object.keys(changes))('fails within a second when %s', async (change) => {
-    const storage = await openWithOlderCopy();
-    await changes[change]?.();
-    vi.advanceTimersByTime(1000);
-    await expect(storage.failed).rejects.toMatchObject({ code: 'STORAGE_LOST' });
-    await expect(storage.save(writeOf([entryOf(3)]))).rejects.toMatchObject({
-      code: 'STORAGE_LOST',
-    });
-    await storage.close();
-    const end = await readLogEnd(nodeFileSystem(inside()), storage.incarnations.own);
-    expect(end?.isClosed).not.toBe(true);
-  });
-
-  it('does not take its own deletions and truncations during a check for a loss', async () => {
-    const lock = await lockDirectory(directory);
-    onTestFinished(() => lock.release());
-    const watched = new WatchedDirectory(directory, lock);
-    let isDone = false;
-    const checks = (async () => {
-      for (; !isDone; await watched.checking) watched.checkAll();
-    })();
-    try {
-      for (let round = 0; round < 100; round++) {
-        const file = await watched.open('1.log', 'create');
-        for (const byte of [1, 2, 3]) {
-          await file.write([new Uint8Array(40).fill(byte)], 0);
-          await file.dataSync();
-          await file.truncate(0);
-        }
-        await file.close();
-        await watched.remove('1.log');
-      }
-    } finally {
-      isDone = true;
-      await checks;
+    async function openWithOlderCopy() {
+      vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+      onTestFinished(() => void vi.useRealTimers());
+      const storage = await openWalDirectory(inside(), { reserveBytes: 1000, preallocateBytes: 10_000 });
+      await storage.save(writeOf([entryOf(1)]));
+      await storeSnapshot(storage, 1, Uint8Array.of(1));
+      await cp(inside(), older(), { recursive: true });
+      await storage.save(writeOf([entryOf(2)]));
+      return storage;
     }
-    expect(watched.isLost).toBe(false);
-  });
 
-  it('checks when its node asks, and starts no timer once it is closed', async () => {
-    const storage: NodeStorage = await openWithOlderCopy();
-    await rm(log());
-    storage.maintain?.();
-    await expect(storage.failed).rejects.toMatchObject({ code: 'STORAGE_LOST' });
-    await storage.close();
-    storage.maintain?.();
-    expect(vi.getTimerCount()).toBe(0);
-  });
-
-  it('reads its lock after a pause, even if the length seems unchanged', async () => {
-    const storage = await openWithOlderCopy();
-    const content = await readFile(inside('lock'), 'utf8');
-    await writeFile(inside('lock'), content.replace(/"token":"./, '"token":"x'));
-    const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 6000);
-    onTestFinished(() => now.mockRestore());
-    vi.advanceTimersByTime(1000);
-    await expect(storage.failed).rejects.toMatchObject({ code: 'STORAGE_LOST' });
-    await storage.close();
-  });
-
-  it('stores another snapshot after all were deleted', async () => {
-    const storage = await openWithOlderCopy();
-    await rm(inside('snapshots'), { recursive: true });
-    vi.advanceTimersByTime(1000);
-    const store = () => storeSnapshot(storage, 1, Uint8Array.of(2));
-    await expect(store()).rejects.toMatchObject({ code: 'SNAPSHOT_FAILED' });
-    await store();
-    expect(await (await storage.openSnapshot())?.read(0, 1)).toEqual(Uint8Array.of(2));
-    await storage.close();
-  });
-
-  it('acknowledges no write to a deleted log, but survives the deletion of its reserve', async () => {
-    const storage = await openWithOlderCopy();
-    await rm(inside('reserve'));
-    vi.advanceTimersByTime(1000);
-    await storage.save(writeOf([entryOf(3)]));
-    await rm(log());
-    await expect(storage.save(writeOf([entryOf(4)]))).rejects.toMatchObject({
-      code: 'STORAGE_LOST',
+    it.each(Object.keys(changes))('fails within a second when %s', async (change) => {
+      const storage = await openWithOlderCopy();
+      await changes[change]?.();
+      vi.advanceTimersByTime(1000);
+      await expect(storage.failed).rejects.toMatchObject({ code: 'STORAGE_LOST' });
+      await expect(storage.save(writeOf([entryOf(3)]))).rejects.toMatchObject({
+        code: 'STORAGE_LOST',
+      });
+      await storage.close();
+      const end = await readLogEnd(nodeFileSystem(inside()), storage.incarnations.own);
+      expect(end?.isClosed).not.toBe(true);
     });
-    await storage.close();
-  });
 
-  it('acknowledges no write whose log is deleted during the sync', async () => {
-    const storage = await openWithOlderCopy();
-    const file = await open(log());
-    await file.close();
-    const sync = vi
-      .spyOn(Object.getPrototypeOf(file) as typeof file, 'datasync')
-      .mockImplementationOnce(() => rm(log()));
-    onTestFinished(() => sync.mockRestore());
-    await expect(storage.save(writeOf([entryOf(3)]))).rejects.toMatchObject({ code: 'STORAGE_LOST' });
-    await storage.close();
-  });
+    it('does not take its own deletions and truncations during a check for a loss', async () => {
+      const lock = await lockDirectory(directory);
+      onTestFinished(() => lock.release());
+      const watched = new WatchedDirectory(directory, lock);
+      let isDone = false;
+      const checks = (async () => {
+        for (; !isDone; await watched.checking) watched.checkAll();
+      })();
+      try {
+        for (let round = 0; round < 100; round++) {
+          const file = await watched.open('1.log', 'create');
+          for (const byte of [1, 2, 3]) {
+            await file.write([new Uint8Array(40).fill(byte)], 0);
+            await file.dataSync();
+            await file.truncate(0);
+          }
+          await file.close();
+          await watched.remove('1.log');
+        }
+      } finally {
+        isDone = true;
+        await checks;
+      }
+      expect(watched.isLost).toBe(false);
+    });
 
-  it('is not taken for a new one when only its snapshots are left', async () => {
-    await (await openWithOlderCopy()).close();
-    for (const name of ['wal', 'identity']) await rm(inside(name), { recursive: true });
-    await expect(openWalDirectory(inside())).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
-  });
-});
+    it('checks when its node asks, and starts no timer once it is closed', async () => {
+      const storage: NodeStorage = await openWithOlderCopy();
+      await rm(log());
+      storage.maintain?.();
+      await expect(storage.failed).rejects.toMatchObject({ code: 'STORAGE_LOST' });
+      await storage.close();
+      storage.maintain?.();
+      expect(vi.getTimerCount()).toBe(0);
+    });
+
+    it('reads its lock after a pause, even if the length seems unchanged', async () => {
+      const storage = await openWithOlderCopy();
+      const content = await readFile(inside('lock'), 'utf8');
+      await writeFile(inside('lock'), content.replace(/"token":"./, '"token":"x'));
+      const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 6000);
+      onTestFinished(() => now.mockRestore());
+      vi.advanceTimersByTime(1000);
+      await expect(storage.failed).rejects.toMatchObject({ code: 'STORAGE_LOST' });
+      await storage.close();
+    });
+
+    it('stores another snapshot after all were deleted', async () => {
+      const storage = await openWithOlderCopy();
+      await rm(inside('snapshots'), { recursive: true });
+      vi.advanceTimersByTime(1000);
+      const store = () => storeSnapshot(storage, 1, Uint8Array.of(2));
+      await expect(store()).rejects.toMatchObject({ code: 'SNAPSHOT_FAILED' });
+      await store();
+      expect(await (await storage.openSnapshot())?.read(0, 1)).toEqual(Uint8Array.of(2));
+      await storage.close();
+    });
+
+    it('acknowledges no write to a deleted log, but survives the deletion of its reserve', async () => {
+      const storage = await openWithOlderCopy();
+      await rm(inside('reserve'));
+      vi.advanceTimersByTime(1000);
+      await storage.save(writeOf([entryOf(3)]));
+      await rm(log());
+      await expect(storage.save(writeOf([entryOf(4)]))).rejects.toMatchObject({
+        code: 'STORAGE_LOST',
+      });
+      await storage.close();
+    });
+
+    it.each(['deleted', 'replaced', 'truncated'])(
+      'acknowledges no write whose log is %s during the sync',
+      async (change) => {
+        const fault = { change, log: log(), copy: older('wal', '00000001.log'), isOn: sharedFlag() };
+        const restore = await injectDiskFault(({ name, fs }, { change, log, copy, isOn }) => {
+          if (name !== 'datasync' || Atomics.exchange(isOn, 0, 0) === 0) return undefined;
+          if (change === 'deleted') fs.rmSync(log);
+          else if (change === 'replaced') fs.renameSync(copy, log);
+          else fs.truncateSync(log, 100);
+          return undefined;
+        }, fault);
+        onTestFinished(restore);
+        const storage = await openWithOlderCopy();
+        const readEnd = () => readLogEnd(nodeFileSystem(inside()), storage.incarnations.own);
+        const before = await readEnd();
+        fault.isOn[0] = 1;
+        await expect(storage.save(writeOf([entryOf(3)]))).rejects.toMatchObject({ code: 'STORAGE_LOST' });
+        await storage.close();
+        expect(await readEnd()).toEqual(before);
+      },
+    );
+
+    it('is not taken for a new one when only its snapshots are left', async () => {
+      await (await openWithOlderCopy()).close();
+      for (const name of ['wal', 'identity']) await rm(inside(name), { recursive: true });
+      await expect(openWalDirectory(inside())).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
+    });
+  },
+);

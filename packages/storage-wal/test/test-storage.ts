@@ -51,3 +51,19 @@ export async function rejectionOf(promise: Promise<unknown>): Promise<unknown> {
     (error: unknown) => error,
   );
 }
+
+/** Returns a number, at first 0, that a test shares with a fault on another thread. */
+export function sharedFlag(): Int32Array {
+  return new Int32Array(new SharedArrayBuffer(4));
+}
+
+/** Makes the start of threads fail. Returns a function that ends this. */
+export function refuseThreads(): () => void {
+  const threads = process.getBuiltinModule('node:worker_threads');
+  const { Worker } = threads;
+  const construct = () => {
+    throw new Error('threads are not allowed');
+  };
+  Object.assign(threads, { Worker: new Proxy(Worker, { construct }) });
+  return () => void Object.assign(threads, { Worker });
+}

@@ -38,6 +38,7 @@ it("a node works under Node's permission model", async () => {
 it.concurrent.each([
   ['measurements', '^(process|os)|readFileSync|readdirSync|openSync|statfs|utimes', /works/],
   ['calls on paths', '^promises', /works|stopped/],
+  ['calls of the log', '^thread', /stopped/],
   ['all calls', '.', /stopped/],
 ])('the application survives when %s fail', async (_, pattern, outcome) => {
   const command = await commandOf('running', pattern);

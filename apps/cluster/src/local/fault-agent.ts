@@ -4,29 +4,42 @@
  * code and no route for fault injection.
  */
 
-import { fstatSync, promises, statSync } from 'node:fs';
-import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
+import { type DiskCall, injectDiskFault } from '@synod/testing/disk-faults';
 import { wrapSockets } from './faulty-sockets.js';
 import type { NodeFaults } from './node-faults.js';
 
+/** The disk faults, in memory that the thread of the log shares. Each array has one element. */
+interface DiskState {
+  readonly reservePath: string;
+  readonly syncDelayMs: Int32Array;
+  /** 1 while the disk is full. */
+  readonly isFull: Int32Array;
+  /** Size of the reserve plus the free space, while the disk is full; -1 until the first write. */
+  readonly spareBytes: Int32Array;
+}
+
 const SystemDate = Date;
+const shared = () => new Int32Array(new SharedArrayBuffer(4));
+const disk = { syncDelayMs: shared(), isFull: shared(), spareBytes: shared().fill(-1) };
 let faults: NodeFaults;
 
 // Worker threads preload this file too, but have no IPC channel.
 if (process.send !== undefined) {
   // Delay the node's startup until the first list of faults has arrived, because injected faults must stay in effect
   // across a restart.
-  await new Promise<void>((resolve) => {
+  const { data } = await new Promise<NodeFaults>((resolve) => {
     process.on('message', (message: NodeFaults) => {
       faults = message;
       globalThis.Date = faults.clockOffsetMs === 0 ? SystemDate : shiftedDate(faults.clockOffsetMs);
-      resolve();
+      disk.syncDelayMs[0] = faults.syncDelayMs;
+      disk.isFull[0] = Number(faults.isDiskFull);
+      if (!faults.isDiskFull) disk.spareBytes[0] = -1;
+      resolve(faults);
     });
   });
   wrapSockets((port) => faults.links.find((link) => link.port === port));
-  await wrapDisk(() => faults);
+  await injectDiskFault(diskFault, { reservePath: join(data, 'reserve'), ...disk });
 }
 
 function shiftedDate(offsetMs: number): DateConstructor {
@@ -38,51 +51,21 @@ function shiftedDate(offsetMs: number): DateConstructor {
 }
 
 /**
- * Applies disk faults to the writes, syncs and `statfs` of `node:fs/promises`. A full disk behaves like a copy-on-write
- * file system that another program has filled, so even an overwrite needs free space. Space becomes free only when the
- * write-ahead log shrinks its `reserve` file.
- *
- * @param faults - Returns the current faults.
+ * Decides a call to the disk, on whichever thread makes it. A full disk behaves like a copy-on-write file system that
+ * another program has filled, so even an overwrite needs free space. Space becomes free only when the write-ahead log
+ * shrinks its `reserve` file.
  */
-async function wrapDisk(faults: () => NodeFaults): Promise<void> {
-  // The class of file handles is not exported.
-  const file = await promises.open(new URL(import.meta.url));
-  const handles: promises.FileHandle = Object.getPrototypeOf(file);
-  await file.close();
-  for (const name of ['sync', 'datasync'] as const) {
-    const sync = handles[name];
-    handles[name] = function () {
-      const { syncDelayMs } = faults();
-      return syncDelayMs === 0 ? sync.call(this) : setTimeout(syncDelayMs).then(() => sync.call(this));
-    };
-  }
-  wrapWrite(handles, faults);
-  promises.statfs = new Proxy(promises.statfs, {
-    apply: async (statfs, self, args) =>
-      Object.assign(await Reflect.apply(statfs, self, args), faults().isDiskFull && { bfree: 0, bavail: 0 }),
-  });
-  syncBuiltinESMExports();
-}
-
-function wrapWrite(handles: promises.FileHandle, faults: () => NodeFaults): void {
-  /** Size of the reserve plus the free space, while the disk is full. */
-  let spareBytes: number | undefined;
-  const allocate = (file: promises.FileHandle, bytes: number): boolean => {
-    const reserve = statSync(join(faults().data, 'reserve'), { throwIfNoEntry: false });
-    const reservedBytes = reserve?.size ?? 0;
-    spareBytes ??= reservedBytes;
-    if (bytes > spareBytes - reservedBytes) return false;
-    if (fstatSync(file.fd).ino !== reserve?.ino) spareBytes -= bytes;
-    return true;
-  };
-  handles.write = new Proxy(handles.write, {
-    apply: (write, file, args) => {
-      if (!faults().isDiskFull) spareBytes = undefined;
-      else if (!allocate(file, Buffer.byteLength(args[0])))
-        return Promise.reject(
-          Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' }),
-        );
-      return Reflect.apply(write, file, args);
-    },
-  });
+function diskFault(
+  { name, descriptor, bytes, fs }: DiskCall,
+  state: DiskState,
+): number | 'ENOSPC' | undefined {
+  if (name === 'sync' || name === 'datasync') return state.syncDelayMs[0];
+  if (state.isFull[0] === 0) return undefined;
+  if (name === 'statfs') return 'ENOSPC';
+  const reserve = fs.statSync(state.reservePath, { throwIfNoEntry: false });
+  const reservedBytes = reserve?.size ?? 0;
+  Atomics.compareExchange(state.spareBytes, 0, -1, reservedBytes);
+  if (bytes > Atomics.load(state.spareBytes, 0) - reservedBytes) return 'ENOSPC';
+  if (fs.fstatSync(descriptor).ino !== reserve?.ino) Atomics.sub(state.spareBytes, 0, bytes);
+  return undefined;
 }

@@ -278,6 +278,11 @@ export interface NodeStorage {
    * wake the process. The storage must also work without these calls.
    */
   maintain?(): void;
+  /**
+   * Returns how long the disk took for the latest completed saves, in milliseconds, without any wait for earlier ones or
+   * for the event loop. Present only in a storage that writes on a thread of its own.
+   */
+  lastSyncMs?(): number;
   /** Completes pending writes and closes the files. */
   close(): Promise<void>;
 }

@@ -4,6 +4,16 @@
  * `.` is that root.
  */
 
+/** A write that is made durable, and a marker in another file that records this. */
+export interface FileCommit {
+  /** Arrays to write one after the other. */
+  readonly bytes: readonly Uint8Array[];
+  /** Offset of the first byte. */
+  readonly position: number;
+  /** Written at the start of another open file of the same file system. It is not synced, and is left out if the disk is full. */
+  readonly marker: { readonly file: FileHandle; readonly bytes: Uint8Array };
+}
+
 /** One open file. */
 export interface FileHandle {
   /**
@@ -33,6 +43,13 @@ export interface FileHandle {
    * must not retry.
    */
   dataSync(): Promise<void>;
+  /**
+   * Writes, syncs, and only then writes a marker. Optional: it is for a file system in which each call is expensive. After
+   * a rejection the caller must not retry, as after a failed {@link FileHandle.dataSync}.
+   *
+   * @returns False if the disk has no space for the bytes. Some may have been written, but nothing else was done.
+   */
+  commit?(commit: FileCommit): Promise<boolean>;
   /** Closes the file. */
   close(): Promise<void>;
 }

@@ -13,7 +13,7 @@ const changes = 'changes';
 
 /**
  * Hashes passwords with bcrypt, as etcd does, so that users can be migrated to and from etcd. Computes one hash at a
- * time, because bcrypt shares Node's thread pool with the write-ahead log. Client addresses take turns, so a flood of
+ * time, because bcrypt shares Node's thread pool with snapshots and name lookups. Client addresses take turns, so a flood of
  * wrong passwords delays other machines by one hash. The queues need no limit: the port limits the calls that wait.
  */
 export class Passwords {

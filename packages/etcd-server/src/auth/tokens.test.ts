@@ -25,7 +25,7 @@ describe.each([
       .sign(alg.startsWith('HS') ? Buffer.from(pemOf(key)) : key);
   const userOf = (token: string) => {
     const tokens = tokensFor(method, key);
-    // Without `await`: the thread pool is left to the log.
+    // Without `await`: the thread pool is left to snapshots and the application.
     tokens.verify(token);
     return tokens.userOf(token, accounts);
   };

@@ -205,7 +205,7 @@ export class Tokens {
 
 /**
  * Verifies a signature (RFC 7518 §3). `jose` would use Node's thread pool, in which a flood of forged tokens would delay
- * the writes of the log. On this thread, the work counts towards the time of its anonymous connection.
+ * snapshots and logins. On this thread, the work counts towards the time of its anonymous connection.
  */
 function isSigned(method: string, key: KeyObject, text: string, signature: Buffer): boolean {
   const hash = `sha${method.slice(2)}`;

@@ -43,7 +43,7 @@ export type HttpLimits = Readonly<typeof httpLimits>;
 const platformDescriptors = 32;
 /**
  * Maximum number of descriptors that the log uses: segments, snapshots being written and read, directory syncs, the
- * lock file.
+ * lock file, and four for its thread.
  */
 const logDescriptors = 24;
 /**

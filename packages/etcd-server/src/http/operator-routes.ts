@@ -11,8 +11,8 @@ import { RestError } from './rest-errors.js';
 import { type HttpAnswer, type HttpRoute, json, route } from './routes.js';
 
 /**
- * Each download needs a file descriptor. If the disk hangs, it also blocks one of the four I/O threads that the
- * write-ahead log uses too. The timeout is long because a gateway reads from one node after the other.
+ * Each download needs a file descriptor. If the disk hangs, it also blocks one of the four I/O threads that
+ * snapshots use too. The timeout is long because a gateway reads from one node after the other.
  */
 const recordingLimits: DownloadLimits = { concurrentMax: 2, stallMs: 300_000 };
 /** Each backup uses memory for the old values of the data that changes while it runs. */

@@ -72,8 +72,9 @@ export class ProgressWatch {
     const { id } = this.#deps;
     const { leader } = this.#deps.driver;
     const seconds = (ms: number) => `${Math.floor(ms / 1000)} s`;
+    const poolHint = this.#deps.storage.lastSyncMs === undefined ? ', or its thread pool is occupied' : '';
     if (this.#diskSilentMs >= this.#stallMs)
-      return `the log of ${id} has completed no write for ${seconds(this.#diskSilentMs)}: its disk hangs, or its thread pool is occupied`;
+      return `the log of ${id} has completed no write for ${seconds(this.#diskSilentMs)}: its disk hangs${poolHint}`;
     if (this.#deps.diskSpace.refusesWritesAlone)
       return `the disk of ${id} is full, and its reserve is almost used up: free space on it`;
     if (!this.isBehind || leader === undefined) return undefined;

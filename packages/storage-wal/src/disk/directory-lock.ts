@@ -17,12 +17,13 @@ import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { fstat, readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { type FileHandle, open, readFile, rm, stat } from 'node:fs/promises';
+import { type FileHandle, open, readFile, rm } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasCode, StorageLockedError } from '../errors.js';
+import { hasCode, missingFileCodes, StorageLockedError } from '../errors.js';
+import { type Disk, threadPool } from './disk.js';
 import { ownerOnly } from './owner-only.js';
 
 /** Time between two renewals of a lock, in milliseconds. */
@@ -50,6 +51,8 @@ interface Owner {
 
 /** The lock of a directory. */
 export interface DirectoryLock {
+  /** Makes the renewals and checks, which must continue for as long as the log is written. At first the thread pool. */
+  disk: Disk;
   /** Called once a second, after the renewal, so that other periodic work needs no timer and no further thread. */
   onTick?: (() => void) | undefined;
   /** Renews the lock and calls `onTick` now. While this is called once a second, the lock's own timer does not fire. */
@@ -88,8 +91,9 @@ export async function lockDirectory(directory: string, silenceMs = 5 * renewEver
     await file.write(`\n${JSON.stringify(own)}`);
     const { ino, size } = await file.stat();
     // A takeover appends a line, so an unchanged length saves reading the file.
-    const isOwned = (mustRead: boolean) => isOwnedBy(path, own, ino, mustRead ? undefined : size);
-    if (!(await isOwned(true))) throw lockedBy(undefined, directory);
+    const isOwned = (disk: Disk, mustRead: boolean) =>
+      isOwnedBy(disk, path, own, ino, mustRead ? undefined : size);
+    if (!(await isOwned(threadPool, true))) throw lockedBy(undefined, directory);
     if (socket !== undefined) await rm(join(directory, 'lock.socket'), { force: true });
     const server = socket === undefined || kernelLock === 'taken' ? undefined : await listen(socket);
     return hold(path, file, folder, server, isOwned);
@@ -238,15 +242,19 @@ function lockedBy(owner: Owner | undefined, directory: string): StorageLockedErr
   );
 }
 
-async function isOwnedBy(path: string, own: Owner, inode: number, knownBytes?: number): Promise<boolean> {
+async function isOwnedBy(
+  disk: Disk,
+  path: string,
+  own: Owner,
+  inode: number,
+  knownBytes?: number,
+): Promise<boolean> {
   try {
-    const { ino, size } = await stat(path);
-    return (
-      ino === inode && (size === knownBytes || ownerOf(await readFile(path, 'latin1'))?.token === own.token)
-    );
+    const { ino, size } = await disk.stat(path);
+    return ino === inode && (size === knownBytes || ownerOf(await disk.readText(path))?.token === own.token);
   } catch (error) {
     // Other errors, such as a lack of file descriptors, say nothing about the lock.
-    return !hasCode(error, 'ENOENT', 'ENOTDIR', 'ESTALE');
+    return !hasCode(error, ...missingFileCodes);
   }
 }
 
@@ -255,18 +263,18 @@ function hold(
   file: FileHandle,
   folder: FileHandle | undefined,
   server: Server | undefined,
-  isOwned: (mustRead: boolean) => Promise<boolean>,
+  isOwned: (disk: Disk, mustRead: boolean) => Promise<boolean>,
 ): DirectoryLock {
   let renewedMs = Date.now();
   // Without renewals, another machine may take over while a network file system still reports the old length.
-  const isHeld = () => isOwned(Math.abs(Date.now() - renewedMs) > 2 * renewEveryMs);
+  const isHeld = () => isOwned(lock.disk, Math.abs(Date.now() - renewedMs) > 2 * renewEveryMs);
   let isRenewing = false;
   const renew = async () => {
-    // On a disk that hangs, further calls would occupy all threads of the pool, which the application needs too.
+    // On a disk that hangs, further calls would pile up, and could occupy all threads of the pool.
     if (isRenewing) return;
     isRenewing = true;
     const now = new Date(Date.now());
-    const latestMs = await file.utimes(now, now).then(
+    const latestMs = await lock.disk.touch(file, now).then(
       () => now.getTime(),
       () => renewedMs,
     );
@@ -288,13 +296,13 @@ function hold(
     // Also deletes the socket.
     server?.close();
     try {
-      if (await isOwned(true)) await rm(path, { force: true });
+      if (await isOwned(threadPool, true)) await rm(path, { force: true });
     } finally {
       await Promise.all([file.close(), folder?.close()]);
     }
   };
   let released: Promise<void> | undefined;
-  const lock: DirectoryLock = { isHeld, tickNow, release: () => (released ??= release()) };
+  const lock: DirectoryLock = { disk: threadPool, isHeld, tickNow, release: () => (released ??= release()) };
   return lock;
 }
 

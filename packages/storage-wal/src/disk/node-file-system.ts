@@ -1,18 +1,10 @@
 /** Implements {@link FileSystem} for a directory of the real disk, with `node:fs`. */
-import {
-  mkdir,
-  type FileHandle as NodeFile,
-  open,
-  readdir,
-  rename,
-  rm,
-  stat,
-  statfs,
-} from 'node:fs/promises';
+import { mkdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { type FileHandle, type FileSystem, InvalidArgumentError } from '@synod/core';
+import { type FileSystem, InvalidArgumentError } from '@synod/core';
 import { parseString } from '@synod/core/toolkit';
 import { hasCode, lacksDescriptors } from '../errors.js';
+import { type Disk, threadPool } from './disk.js';
 import { ownerOnly } from './owner-only.js';
 
 /** Maximum time to wait for a free file descriptor, and interval between two attempts, in milliseconds. */
@@ -23,7 +15,7 @@ const descriptorRetryMs = 50;
  * Creates a file system whose root is a directory of the real disk.
  *
  * @remarks File names are made durable by syncing their directory. Windows neither needs nor supports this, so the step
- * is skipped there.
+ * is skipped there. The calls run in Node's thread pool; {@link openWalDirectory} gives the log a thread of its own.
  * @param root - The directory. All paths are relative to it, and `.` is the directory itself.
  *
  * @example
@@ -33,6 +25,11 @@ const descriptorRetryMs = 50;
  */
 export function nodeFileSystem(root: string): FileSystem {
   if (root === '') throw new InvalidArgumentError('root is empty: pass a directory');
+  return fileSystemIn(root, threadPool);
+}
+
+/** Like {@link nodeFileSystem}, but makes its calls through `disk`. Only directories are always created in the pool. */
+export function fileSystemIn(root: string, disk: Disk): FileSystem {
   const locate = (path: string): string => {
     if (!path.startsWith('/') && !path.split('/').includes('..')) return join(root, path);
     throw new InvalidArgumentError(
@@ -40,18 +37,17 @@ export function nodeFileSystem(root: string): FileSystem {
     );
   };
   return {
-    open: async (path, mode) => handleOf(await openWithRetry(locate(path), mode === 'create' ? 'wx+' : 'r+')),
-    list: async (path) => readdir(locate(path)),
+    open: async (path, mode) =>
+      withDescriptor(() => disk.open(locate(path), mode === 'create' ? 'wx+' : 'r+')),
+    list: async (path) => disk.list(locate(path)),
     makeDirectory: async (path) => createDirectory(locate(path)),
-    rename: async (from, to) => rename(locate(from), locate(to)),
-    remove: async (path) => rm(locate(path), { force: true }),
+    rename: async (from, to) => disk.rename(locate(from), locate(to)),
+    remove: async (path) => disk.remove(locate(path)),
     async syncDirectory(path) {
-      if (process.platform === 'win32') return;
-      const folder = await openWithRetry(locate(path), 'r');
-      await folder.sync().finally(() => folder.close());
+      if (process.platform !== 'win32') await withDescriptor(() => disk.syncDirectory(locate(path)));
     },
     async freeBytes() {
-      const stats = await statfs(root).catch(() => undefined);
+      const stats = await disk.statfs(root).catch(() => undefined);
       // Some network file systems report no size.
       return stats?.blocks ? stats.bavail * stats.bsize : Number.POSITIVE_INFINITY;
     },
@@ -59,49 +55,18 @@ export function nodeFileSystem(root: string): FileSystem {
 }
 
 /**
- * Opens a file. If there is no free file descriptor, retries for a while: nothing has been written yet, and descriptors
- * become free as connections close. Failing immediately would stop the node.
+ * Makes a call that opens a file. If there is no free file descriptor, retries for a while: nothing has been written
+ * yet, and descriptors become free as connections close. Failing immediately would stop the node.
  */
-async function openWithRetry(path: string, flags: string): Promise<NodeFile> {
+async function withDescriptor<Value>(call: () => Promise<Value>): Promise<Value> {
   for (let waitedMs = 0; ; waitedMs += descriptorRetryMs) {
     try {
-      return await open(path, flags, ownerOnly.file);
+      return await call();
     } catch (error) {
       if (!lacksDescriptors(error) || waitedMs >= descriptorWaitMs) throw error;
     }
     await new Promise((resolve) => setTimeout(resolve, descriptorRetryMs));
   }
-}
-
-function handleOf(file: NodeFile): FileHandle {
-  const size = async () => (await file.stat()).size;
-  return {
-    size,
-    truncate: (length) => file.truncate(length),
-    dataSync: () => file.datasync(),
-    close: () => file.close(),
-    async write(bytes, position) {
-      let offset = position;
-      for (const part of bytes) {
-        // When the disk is nearly full, a write may store only some of the bytes.
-        for (let written = 0; written < part.length; ) {
-          const { bytesWritten } = await file.write(part, written, part.length - written, offset);
-          written += bytesWritten;
-          offset += bytesWritten;
-        }
-      }
-    },
-    async read(position, length) {
-      const bytes = new Uint8Array(Math.max(0, Math.min(length, (await size()) - position)));
-      let filled = 0;
-      while (filled < bytes.length) {
-        const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, position + filled);
-        if (bytesRead === 0) break;
-        filled += bytesRead;
-      }
-      return bytes.subarray(0, filled);
-    },
-  };
 }
 
 /**

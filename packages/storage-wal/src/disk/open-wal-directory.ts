@@ -12,12 +12,16 @@ import type { WalSettings } from '../wal-options.js';
 import { walSettingNames } from '../wal-options.js';
 import type { WalStorage } from '../wal-storage.js';
 import { type DirectoryLock, lockDirectory } from './directory-lock.js';
+import { LogThread } from './log-thread.js';
 import { createDirectory, isDirectory, nodeFileSystem } from './node-file-system.js';
 import { WatchedDirectory } from './watched-directory.js';
 
 /**
  * Opens the storage in a directory, creating both if they do not exist.
  *
+ * @remarks The log has a thread of its own until the storage is closed, so other work in Node's thread pool does not
+ * delay saves. The thread keeps the process alive only during a call. Where no thread can be started, and under Node's
+ * permission model, the log uses the pool.
  * @param directory - The directory. A file `lock` in it ensures that only one process has it open.
  * @returns The storage. Closing it releases the lock. If its files are deleted, moved or replaced while it is open,
  * saves and `failed` reject with a {@link StorageLostError}.
@@ -41,18 +45,19 @@ export async function openWalDirectory(directory: string, settings: WalSettings 
     await rm(join(root, reservePath), { force: true });
     return lockDirectory(root);
   });
+  lock.disk = (await LogThread.start()) ?? lock.disk;
   const fileSystem = new WatchedDirectory(root, lock);
   lock.onTick = () => fileSystem.checkAll();
   try {
     const incarnation = randomBytes(16).toString('hex');
     return locked(await openWal({ ...settings, fileSystem, incarnation }), fileSystem, lock);
   } catch (error) {
-    await lock.release();
+    await release(lock);
     throw error;
   }
 }
 
-/** Returns a storage that reports the loss of its files, and releases the lock of its directory when it is closed. */
+/** Returns a storage that reports the loss of its files, and releases its directory and its thread when it is closed. */
 function locked(storage: WalStorage, directory: WatchedDirectory, lock: DirectoryLock): WalStorage {
   const closeFiles = storage.close.bind(storage);
   lock.onTick = () => {
@@ -70,10 +75,17 @@ function locked(storage: WalStorage, directory: WatchedDirectory, lock: Director
     } finally {
       // A check would take the release for a loss.
       await directory.checking;
-      await lock.release();
+      await release(lock);
     }
   };
-  return Object.assign(storage, { failed: directory.lost, maintain: lock.tickNow, close });
+  const timing = lock.disk instanceof LogThread && { lastSyncMs: () => directory.lastBatchMs };
+  return Object.assign(storage, { failed: directory.lost, maintain: lock.tickNow, close }, timing);
+}
+
+/** Stops the thread first, so that nothing is written once another process can have the directory. */
+async function release(lock: DirectoryLock): Promise<void> {
+  if (lock.disk instanceof LogThread) await lock.disk.stop();
+  await lock.release();
 }
 
 /**

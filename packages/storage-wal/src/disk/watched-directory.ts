@@ -6,16 +6,18 @@
  * is acknowledged. The other checks run once a second. After a loss nothing more is written, because the path may now
  * lead to files that belong to another storage.
  *
- * All checks use the thread pool, because on a network file system even `stat` can wait for the server.
+ * No check runs on the main thread, because on a network file system even `stat` can wait for the server. Snapshots
+ * use the thread pool even if the log has a thread, because the sync of a large one would delay the log for seconds.
  */
-import type { Stats } from 'node:fs';
-import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { FileHandle, FileSystem } from '@synod/core';
+import type { FileCommit, FileHandle, FileSystem } from '@synod/core';
 import { deferred } from '@synod/core/toolkit';
-import { hasCode, StorageLostError } from '../errors.js';
+import { hasCode, missingFileCodes, StorageLostError } from '../errors.js';
+import { snapshotsDirectory } from '../snapshots/snapshot-format.js';
 import type { DirectoryLock } from './directory-lock.js';
-import { nodeFileSystem } from './node-file-system.js';
+import type { Disk, FileStats } from './disk.js';
+import { ThreadFile } from './log-thread.js';
+import { fileSystemIn, nodeFileSystem } from './node-file-system.js';
 
 /** Paths of the files that a restart needs. A lost snapshot is not among them, because the node takes another one. */
 const neededPaths = /^identity$|\.log$/;
@@ -41,23 +43,39 @@ interface KnownFile {
   verifiedMs?: number;
 }
 
+/** A needed file while it is open. */
+interface OpenFile {
+  readonly path: string;
+  readonly inode: number | undefined;
+  readonly known: KnownFile;
+}
+
 /** The file system of a locked directory, which fails once a needed file is lost. */
 export class WatchedDirectory implements FileSystem {
   readonly #lost = deferred<never>();
   /** Never resolves. Rejects with a {@link StorageLostError} when a file is lost. */
   readonly lost = this.#lost.promise;
   readonly #directory: string;
-  readonly #disk: FileSystem;
+  readonly #disk: Disk;
+  readonly #forLog: FileSystem;
+  readonly #forSnapshots: FileSystem;
   readonly #lock: DirectoryLock;
   readonly #files = new Map<string, KnownFile>();
   #loss: StorageLostError | undefined;
   /** The run of {@link WatchedDirectory.checkAll} that is in progress. It never rejects. */
   checking: Promise<void> | undefined;
+  /** How long the log's thread took for the latest batch, in milliseconds. */
+  lastBatchMs = 0;
 
-  /** @param directory - Absolute path of the directory. */
+  /**
+   * @param directory - Absolute path of the directory.
+   * @param lock - Its lock, through whose disk all calls are made.
+   */
   constructor(directory: string, lock: DirectoryLock) {
     this.#directory = directory;
-    this.#disk = nodeFileSystem(directory);
+    this.#disk = lock.disk;
+    this.#forLog = fileSystemIn(directory, lock.disk);
+    this.#forSnapshots = nodeFileSystem(directory);
     this.#lock = lock;
   }
 
@@ -68,7 +86,7 @@ export class WatchedDirectory implements FileSystem {
 
   async open(path: string, mode: 'create' | 'existing'): Promise<FileHandle> {
     await this.#checkBeforeUse(path);
-    const handle = await this.#disk.open(path, mode);
+    const handle = await this.#systemOf(path).open(path, mode);
     try {
       // Recovery opens every needed file, so all of them are known once the storage is open.
       const known = this.#files.get(path) ?? (await this.#remember(path));
@@ -80,34 +98,38 @@ export class WatchedDirectory implements FileSystem {
   }
 
   list(path: string): Promise<readonly string[]> {
-    return this.#disk.list(path);
+    return this.#systemOf(path).list(path);
   }
 
   async makeDirectory(path: string): Promise<void> {
     await this.#checkBeforeUse(path);
-    await this.#disk.makeDirectory(path);
+    await this.#systemOf(path).makeDirectory(path);
   }
 
   async rename(from: string, to: string): Promise<void> {
     await this.#checkBeforeUse(to);
     this.#files.delete(from);
     this.#files.delete(to);
-    await this.#disk.rename(from, to);
+    await this.#systemOf(to).rename(from, to);
     await this.#remember(to);
   }
 
   async remove(path: string): Promise<void> {
     await this.#checkBeforeUse(path);
     this.#files.delete(path);
-    await this.#disk.remove(path);
+    await this.#systemOf(path).remove(path);
   }
 
   syncDirectory(path: string): Promise<void> {
-    return this.#disk.syncDirectory(path);
+    return this.#systemOf(path).syncDirectory(path);
   }
 
   async freeBytes(): Promise<number> {
-    return (await this.#disk.freeBytes?.()) ?? Number.POSITIVE_INFINITY;
+    return (await this.#forLog.freeBytes?.()) ?? Number.POSITIVE_INFINITY;
+  }
+
+  #systemOf(path: string): FileSystem {
+    return path.startsWith(snapshotsDirectory) ? this.#forSnapshots : this.#forLog;
   }
 
   async #remember(path: string): Promise<KnownFile | undefined> {
@@ -121,15 +143,15 @@ export class WatchedDirectory implements FileSystem {
   async #watch(path: string, handle: FileHandle, known: KnownFile): Promise<FileHandle> {
     // Some file systems keep the number of an inode only while the file is open.
     const inode = (await this.#stat(path))?.ino;
-    return {
+    const file = { path, inode, known };
+    const watched: FileHandle = {
       read: (position, length) => handle.read(position, length),
       size: () => handle.size(),
       close: () => handle.close(),
       write: async (parts, position) => {
         if (this.#loss !== undefined) throw this.#loss;
         await handle.write(parts, position);
-        const bytes = new Uint8Array(parts[0]?.subarray(0, sampleBytes) ?? []);
-        known.samples[Math.min(known.samples.length, 1)] = { position, bytes };
+        keepSample(known, parts, position);
       },
       truncate: async (length) => {
         if (this.#loss !== undefined) throw this.#loss;
@@ -140,12 +162,36 @@ export class WatchedDirectory implements FileSystem {
       },
       dataSync: async () => {
         await handle.dataSync();
-        const stats = await this.#checkLength(path, known);
-        if (stats?.ino !== inode) this.#lose(`the file ${path} was replaced`);
-        if (this.#loss !== undefined) throw this.#loss;
-        known.bytesMin = stats?.size ?? 0;
+        this.#confirmSynced(file, await this.#checkLength(path, known));
       },
     };
+    if (handle instanceof ThreadFile) watched.commit = (commit) => this.#commit(file, handle, commit);
+    return watched;
+  }
+
+  /** Does what `write` and `dataSync` of a watched file do. The thread makes the same check before it writes the marker. */
+  async #commit(file: OpenFile, handle: ThreadFile, commit: FileCommit): Promise<boolean> {
+    if (this.#loss !== undefined) throw this.#loss;
+    const { path, inode, known } = file;
+    const { bytesMin } = known;
+    const synced = await handle.commitIfIntact(commit, {
+      path: join(this.#directory, path),
+      inode,
+      bytesMin,
+    });
+    if (synced === undefined) return false;
+    this.lastBatchMs = synced.durationMs;
+    keepSample(known, commit.bytes, commit.position);
+    this.#compareLength(path, synced.stats, bytesMin);
+    this.#confirmSynced(file, synced.stats);
+    return true;
+  }
+
+  /** Throws unless the path has led to the same file after its sync. */
+  #confirmSynced({ path, inode, known }: OpenFile, stats: FileStats | undefined): void {
+    if (stats?.ino !== inode) this.#lose(`the file ${path} was replaced`);
+    if (this.#loss !== undefined) throw this.#loss;
+    known.bytesMin = stats?.size ?? 0;
   }
 
   async #checkBeforeUse(path: string): Promise<void> {
@@ -157,7 +203,7 @@ export class WatchedDirectory implements FileSystem {
 
   /**
    * Checks the lock and the known files, all at once, which saves wake-ups. Call it only when the disk has just answered,
-   * or a disk that hangs would occupy the whole thread pool.
+   * or a disk that hangs could occupy the whole thread pool.
    */
   checkAll(): void {
     if (this.checking !== undefined) return;
@@ -180,25 +226,28 @@ export class WatchedDirectory implements FileSystem {
       );
   }
 
-  async #checkLength(path: string, known: KnownFile): Promise<Stats | undefined> {
+  async #checkLength(path: string, known: KnownFile): Promise<FileStats | undefined> {
     const { bytesMin, truncations } = known;
     const stats = await this.#stat(path);
-    if (this.#hasChanged(path, known, truncations)) return stats;
+    if (!this.#hasChanged(path, known, truncations)) this.#compareLength(path, stats, bytesMin);
+    return stats;
+  }
+
+  #compareLength(path: string, stats: FileStats | undefined, bytesMin: number): void {
     if (stats === undefined) this.#lose(`the file ${path} was deleted or moved`);
     else if (stats.size < bytesMin)
       this.#lose(`the file ${path} shrank from ${bytesMin} to ${stats.size} bytes`);
-    return stats;
   }
 
   async #checkSamples(path: string, known: KnownFile): Promise<void> {
     if (known.samples.length === 0) return;
-    const file = await open(join(this.#directory, path), 'r');
+    const file = await this.#disk.open(join(this.#directory, path), 'r');
     const { samples, truncations } = known;
     known.samples = samples.slice(-1);
     try {
       for (const { position, bytes } of samples) {
-        const { buffer } = await file.read(Buffer.alloc(bytes.length), 0, bytes.length, position);
-        if (!buffer.equals(bytes) && !this.#hasChanged(path, known, truncations))
+        const found = await file.read(position, bytes.length);
+        if (Buffer.compare(found, bytes) !== 0 && !this.#hasChanged(path, known, truncations))
           this.#lose(`the file ${path} was overwritten`);
       }
     } finally {
@@ -211,11 +260,11 @@ export class WatchedDirectory implements FileSystem {
     return this.#files.get(path) !== known || known.truncations !== truncationsBefore;
   }
 
-  async #stat(path: string): Promise<Stats | undefined> {
+  async #stat(path: string): Promise<FileStats | undefined> {
     try {
-      return await stat(join(this.#directory, path));
+      return await this.#disk.stat(join(this.#directory, path));
     } catch (error) {
-      if (hasCode(error, 'ENOENT', 'ENOTDIR', 'ESTALE')) return undefined;
+      if (hasCode(error, ...missingFileCodes)) return undefined;
       throw error;
     }
   }
@@ -224,4 +273,9 @@ export class WatchedDirectory implements FileSystem {
     this.#loss ??= new StorageLostError(this.#directory, what);
     this.#lost.reject(this.#loss);
   }
+}
+
+function keepSample(known: KnownFile, parts: readonly Uint8Array[], position: number): void {
+  const bytes = new Uint8Array(parts[0]?.subarray(0, sampleBytes) ?? []);
+  known.samples[Math.min(known.samples.length, 1)] = { position, bytes };
 }

@@ -10,6 +10,7 @@
  * incarnation, varints for the next batch, the number of starts and the term, and booleans for repairable and closed.
  */
 import {
+  type FileCommit,
   type FileHandle,
   type FileSystem,
   type Incarnation,
@@ -110,6 +111,25 @@ export class LogEndFile {
   }
 
   /**
+   * Makes a batch durable and then does what {@link LogEndFile.advance} does, in one call of the file system.
+   *
+   * @returns False if the segment has no such call, or the disk is full. This file is then unchanged.
+   */
+  async advanceAfter(
+    segment: FileHandle,
+    batch: Omit<FileCommit, 'marker'>,
+    nextBatch: number,
+  ): Promise<boolean> {
+    if (segment.commit === undefined) return false;
+    const end = Object.assign({}, this.#end, { nextBatch });
+    const marker = { file: this.#file, bytes: encodeLogEnd(end) };
+    if (!(await segment.commit({ marker, ...batch }))) return false;
+    this.#end = end;
+    this.#isSynced = false;
+    return true;
+  }
+
+  /**
    * Changes fields durably.
    *
    * @throws StorageFullError when the disk is full.
@@ -132,20 +152,23 @@ export class LogEndFile {
   }
 
   async #write(change: Partial<LogEnd>): Promise<void> {
-    const end = Object.assign({}, this.#end, change);
-    this.#end = end;
-    const bytes = new Uint8Array(fileBytes);
-    bytes.set(
-      sealHeader(format, (writer) => {
-        writeIncarnation(writer, end.incarnation);
-        for (const number of [end.nextBatch, end.starts, end.term]) writer.varint(number);
-        writer.boolean(end.isRepairable);
-        writer.boolean(end.isClosed);
-      }),
-    );
-    await this.#file.write([bytes], 0).catch((error: unknown) => {
+    this.#end = Object.assign({}, this.#end, change);
+    await this.#file.write([encodeLogEnd(this.#end)], 0).catch((error: unknown) => {
       throw isOutOfSpace(error) ? new StorageFullError(`the file ${logEndPath}`, error) : error;
     });
     this.#isSynced = false;
   }
+}
+
+function encodeLogEnd(end: LogEnd): Uint8Array {
+  const bytes = new Uint8Array(fileBytes);
+  bytes.set(
+    sealHeader(format, (writer) => {
+      writeIncarnation(writer, end.incarnation);
+      for (const number of [end.nextBatch, end.starts, end.term]) writer.varint(number);
+      writer.boolean(end.isRepairable);
+      writer.boolean(end.isClosed);
+    }),
+  );
+  return bytes;
 }

@@ -140,9 +140,22 @@ export class SegmentChain {
    * @throws {@link StorageFullError} when the disk is full; the log is then unchanged.
    */
   async append(batch: ByteWriter): Promise<void> {
+    if (this.#file.commit !== undefined && (await this.#appendInOneCall(batch))) return;
     await this.#put(batch, this.#zerosAfter(batch.length));
     await this.#file.dataSync();
     await this.#advance(batch);
+  }
+
+  /** Takes the steps of `append` in one call. Returns false if the disk is full, which only the single steps handle. */
+  async #appendInOneCall(batch: ByteWriter): Promise<boolean> {
+    sealBatch(batch, this.#nextBatch, this.#salt);
+    const bytes = [batch.view(), ...this.#zerosAfter(batch.length)];
+    const position = this.#last.lengthBytes;
+    if (!(await this.end.advanceAfter(this.#file, { bytes, position }, this.#nextBatch + 1))) return false;
+    const end = bytes.reduce((sum, part) => sum + part.length, position);
+    this.#fileBytes = Math.max(this.#fileBytes, end);
+    this.#count(batch);
+    return true;
   }
 
   /** Appends the last batch of a segment and truncates the zeros after it. One sync covers both changes. */
@@ -181,6 +194,10 @@ export class SegmentChain {
 
   async #advance(batch: ByteWriter): Promise<void> {
     await this.end.advance(this.#nextBatch + 1);
+    this.#count(batch);
+  }
+
+  #count(batch: ByteWriter): void {
     this.#syncs++;
     this.#last.lengthBytes += batch.length;
     this.#nextBatch++;

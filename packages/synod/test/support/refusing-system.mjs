@@ -8,6 +8,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
 import os from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
 import { isSynodError } from '@synod/core';
 import { loadCode } from '@synod/node/internal/tasks';
 import { connect, embed, machine, open, verifyBackup } from 'synod';
@@ -77,6 +78,8 @@ async function opening() {
   await first.close();
   const files = [];
   observe(fs.promises, 'open', (_, opened) => files.push(opened.catch(() => ({ fd: -1 }))));
+  const threads = [];
+  observe(Worker.prototype, 'ref', (thread) => threads.push(thread));
   for (let position = 0; refusals === position; position++) {
     let calls = 0;
     refuses = () => calls++ === position;
@@ -85,6 +88,10 @@ async function opening() {
     await node?.close().catch(expectTyped);
     const leaked = (await Promise.all(files.splice(0))).filter(({ fd }) => fd !== -1);
     if (node === undefined) assert.equal(leaked.length, 0, `call ${position} leaks a file`);
+    assert.ok(
+      threads.splice(0).every(({ threadId }) => threadId === -1),
+      `call ${position} leaks a thread`,
+    );
   }
   assert.ok(refusals > 50);
   const last = await start(argument);
@@ -205,6 +212,8 @@ async function interceptFiles() {
   intercept(fs, 'fs', synchronous);
   intercept(fs.promises, 'promises', functionsOf(fs.promises), reject);
   intercept(Object.getPrototypeOf(file), 'file', ofFiles, reject);
+  // The log makes its calls as messages to its thread.
+  intercept(Worker.prototype, 'thread', ['postMessage']);
   intercept(os, 'os', functionsOf(os));
   intercept(process, 'process', ['memoryUsage', 'cpuUsage', 'resourceUsage', 'constrainedMemory', 'cwd']);
 }

@@ -126,6 +126,8 @@ export interface PortProbe {
 export interface DiskSignals {
   /** The typical wait for the disk; absent without recent writes. */
   readonly syncMs?: number | undefined;
+  /** Whether the log has a thread of its own. Otherwise its writes wait in Node's thread pool. */
+  readonly hasThread?: boolean | undefined;
   readonly freeBytes?: number | undefined;
   readonly totalBytes?: number | undefined;
 }

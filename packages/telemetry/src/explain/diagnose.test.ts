@@ -285,6 +285,12 @@ describe('findings', () => {
       { signals: { n1: { waits: { ...late.waits, disk: grown(9_000) } } } },
     ],
     ['THREAD_POOL_SLOW n1', { signals: { n1: { waits: { threadPool: grown(200), ...slowDisk.waits } } } }],
+    [
+      'DISK_SLOW n1, THREAD_POOL_SLOW n1',
+      {
+        signals: { n1: { waits: { threadPool: grown(200), ...slowDisk.waits }, disk: { hasThread: true } } },
+      },
+    ],
     ['DISK_SLOW n1', { signals: { n1: { waits: { ...slowDisk.waits, quorum: grown(400) }, ...waiting } } }],
     [
       'DISK_SLOW n1, QUORUM_SLOW',

@@ -70,7 +70,10 @@ export function grownParts(view: ClusterView, doCallersWait: boolean): readonly 
         nodes: [id],
         ageMs: wait?.growth?.ageMs,
         cause: `${id} waits for its ${name}: ${size}.${meanwhile}${suspectsOf(part, report, view)}`,
-        effect: `Requests that need ${id} wait.`,
+        effect:
+          part === 'threadPool' && signals.disk.hasThread
+            ? `Snapshots, backups, logins and name lookups on ${id} wait. Its log does not.`
+            : `Requests that need ${id} wait.`,
         evidence: timeFacts(view),
         next: `On ${id}, ${delay?.[1] ?? next}`,
       };
@@ -98,7 +101,8 @@ export function spikesOf({ ports, reports }: ClusterView) {
     }));
 }
 
-function partsOf({ signals: { waits, process }, storage }: Report): readonly LocalPart[] {
+function partsOf({ signals, storage }: Report): readonly LocalPart[] {
+  const { waits, process } = signals;
   const { eventLoop, threadPool, disk, apply } = waits;
   const stallMs = eventLoop?.growth?.longestMs ?? 0;
   const isTolerated =
@@ -106,7 +110,8 @@ function partsOf({ signals: { waits, process }, storage }: Report): readonly Loc
   const hasGrown = {
     eventLoop: stallMs > 0 && !isTolerated,
     threadPool: standsOut(threadPool, [eventLoop]),
-    disk: storage?.full !== true && standsOut(disk, [eventLoop, threadPool]),
+    disk:
+      storage?.full !== true && standsOut(disk, [eventLoop, signals.disk.hasThread ? undefined : threadPool]),
     // Applying runs in the event loop, so it contains every stall. It can also wait for the disk.
     apply: !threadPool?.growth && !disk?.growth && (apply?.growth?.longestMs ?? 0) > turnsMax * stallMs,
   };

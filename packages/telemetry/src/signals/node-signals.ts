@@ -154,7 +154,7 @@ export class NodeSignals {
         ...(!withClients && { lastReport: undefined }),
       })),
       waits,
-      disk: { syncMs: waits.disk?.ms, ...this.#writes.space },
+      disk: { syncMs: waits.disk?.ms, hasThread: this.#writes.hasThread, ...this.#writes.space },
       traffic: this.#observer.traffic.document(withClients),
       process: this.#process.document(),
       history: this.#history

@@ -15,14 +15,14 @@ interface Timed {
 }
 
 const probeEveryMs = 250;
-/** A save can need the pool this often: four times for itself, and four times for the save before it. */
-const poolTripsMax = 8;
+/** A log without a thread of its own needs the pool this often for each batch. */
+const poolTripsPerBatch = 4;
 /** Time from which a wait is recorded although it has not ended, in milliseconds. */
 const pendingMsMin = 1_000;
 
 /** The write path of one node. It has no timer, and measures only while there are writes. */
 export class WriteMonitor {
-  space: Omit<DiskSignals, 'syncMs'> = {};
+  space: Omit<DiskSignals, 'syncMs' | 'hasThread'> = {};
   readonly #node: ClusterNode<unknown>;
   readonly #process: ProcessMonitor;
   readonly #directory: string | undefined;
@@ -31,6 +31,9 @@ export class WriteMonitor {
   readonly #quorum = new WaitMeter('quorum');
   readonly #apply = new WaitMeter('apply');
   #saving: Moment | undefined;
+  /** The storage's count of batches at the latest completed save. */
+  #writeCount: number | undefined;
+  #batchEnd: Moment | undefined;
   #committing: Timed | undefined;
   #applying: Timed | undefined;
   #probing: Moment | undefined;
@@ -47,6 +50,11 @@ export class WriteMonitor {
   /** Whether something has begun and not ended, so that {@link WriteMonitor.sample} is needed each second. */
   get isWaiting(): boolean {
     return this.#isReadingSpace || (this.#saving ?? this.#committing ?? this.#applying) !== undefined;
+  }
+
+  /** Whether the log has a thread of its own, so that its times contain no wait for the pool. */
+  get hasThread(): boolean {
+    return this.#node.platform.storage.lastSyncMs !== undefined;
   }
 
   /** For how long this node has been waiting, as leader, for the commit of an entry. */
@@ -87,16 +95,32 @@ export class WriteMonitor {
       this.#saving ??= this.#process.now();
       if (this.#node.isLeader) this.#committing ??= { index: event.to, atMs: performance.now() };
       this.#probePool();
-    } else if (event.type === 'saved' && this.#saving !== undefined) {
-      const idleMs = Math.min(event.durationMs, this.#process.idleMsSince(this.#saving));
-      this.#disk.add(this.#withoutPool(idleMs));
-      this.#saving = undefined;
-    } else if (event.type === 'commitAdvanced') {
+    } else if (event.type === 'saved') this.#saved(event.durationMs);
+    else if (event.type === 'commitAdvanced') {
       this.#committing = this.#advance(this.#quorum, this.#committing, event.to);
       // No caller waits while a node replays its log.
       if (this.#node.hasCaughtUp) this.#applying ??= { index: event.to, atMs: performance.now() };
     } else if (event.type === 'applied')
       this.#applying = this.#advance(this.#apply, this.#applying, event.to);
+  }
+
+  /** Records the time of a batch, at the first of its saves. */
+  #saved(durationMs: number): void {
+    const { storage } = this.#node.platform;
+    if (storage.writeCount !== undefined && storage.writeCount === this.#writeCount) return;
+    this.#writeCount = storage.writeCount;
+    const batchMs = storage.lastSyncMs?.() ?? this.#estimateBatchMs(durationMs);
+    if (batchMs !== undefined) this.#disk.add(batchMs);
+    this.#saving = undefined;
+  }
+
+  /** For a log in the pool: a batch begins with its first save, or with the end of the previous batch if that is later. */
+  #estimateBatchMs(durationMs: number): number | undefined {
+    const previous = this.#batchEnd;
+    this.#batchEnd = this.#process.now();
+    const hasWaited = previous !== undefined && this.#batchEnd.atMs - previous.atMs < durationMs;
+    const start = hasWaited ? previous : this.#saving;
+    return start && this.#withoutPool(Math.min(durationMs, this.#process.idleMsSince(start)));
   }
 
   /** Returns the entry if it still waits, and otherwise records its wait. */
@@ -111,8 +135,9 @@ export class WriteMonitor {
   }
 
   #withoutPool(ms: number): number {
+    if (this.hasThread) return ms;
     const pendingMs = this.#probing ? performance.now() - this.#probing.atMs : 0;
-    return Math.max(0, ms - Math.max(pendingMs, poolTripsMax * this.#probed.ms));
+    return Math.max(0, ms - Math.max(pendingMs, poolTripsPerBatch * this.#probed.ms));
   }
 
   /** Times a task that needs a thread of the pool, but no disk. */

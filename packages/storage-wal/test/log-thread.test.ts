@@ -1,0 +1,170 @@
+/** The thread of the log: what it keeps going, its failures, and the fallback to Node's thread pool. */
+import { execFileSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
+import type { NodeStorage } from '@synod/core';
+import { injectDiskFault } from '@synod/testing/disk-faults';
+import { cleanUp, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { LogThread } from '../src/disk/log-thread.js';
+import { nodeFileSystem, openWalDirectory } from '../src/index.js';
+import { readLogEnd } from '../src/log/log-end.js';
+import { entryOf, indexesOf, refuseThreads, sharedFlag, storeSnapshot, writeOf } from './test-storage.js';
+
+let directory = '';
+
+beforeEach(async () => {
+  directory = await temporaryDirectory('log-thread');
+  // The periodic work runs only when a test asks for it.
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+});
+
+afterEach(async () => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+  await cleanUp();
+});
+
+/** Runs work while every thread of the pool waits for a named pipe. */
+async function withFullPool(work: () => Promise<void>): Promise<void> {
+  const pipe = join(await temporaryDirectory('pipe'), 'pipe');
+  execFileSync('mkfifo', [pipe]);
+  const threads = Number(process.env.UV_THREADPOOL_SIZE ?? 4);
+  const readers = Array.from({ length: threads }, () => fs.promises.open(pipe, 'r'));
+  try {
+    await work();
+  } finally {
+    const writer = fs.openSync(pipe, 'r+');
+    for (const reader of await Promise.all(readers)) await reader.close();
+    fs.closeSync(writer);
+  }
+}
+
+async function recoveredIndexes(): Promise<readonly number[]> {
+  const storage = await openWalDirectory(directory);
+  const indexes = indexesOf(storage);
+  await storage.close();
+  return indexes;
+}
+
+it.skipIf(process.platform === 'win32')(
+  'needs no thread of the pool for what a running node must do',
+  async () => {
+    const wal = await openWalDirectory(directory, { segmentBytesMax: 4096 });
+    const storage: NodeStorage = wal;
+    await storeSnapshot(wal, 1, Uint8Array.of(1));
+    await withFullPool(async () => {
+      for (let index = 1; index <= 6; index++) {
+        const entry = { ...entryOf(index), data: new Uint8Array(3000) };
+        await storage.save(writeOf([entry], { repairRecord: { term: index, isRepairable: true } }));
+      }
+      expect(wal.stats().segments).toBe(6);
+      await storage.incarnations.record('n2', 'ab'.repeat(16));
+      await storage.incarnations.mark?.('lost', 'a reason');
+
+      const lock = join(directory, 'lock');
+      fs.utimesSync(lock, 1, 1);
+      fs.rmSync(join(directory, 'identity'));
+      storage.maintain?.();
+      await expect(storage.failed).rejects.toThrow('identity was deleted');
+      expect(fs.statSync(lock).mtimeMs).toBeGreaterThan(1e12);
+    });
+    await storage.close();
+  },
+);
+
+it('makes one trip for a batch, and has counted the batch when it is acknowledged', async () => {
+  const storage = await openWalDirectory(directory);
+  // The first batch also measures the free space.
+  await storage.save(writeOf([entryOf(1)]));
+  const trips = vi.spyOn(Worker.prototype, 'postMessage');
+  for (let index = 2; index <= 11; index++) await storage.save(writeOf([entryOf(index)]));
+  expect(trips).toHaveBeenCalledTimes(10);
+  const end = await readLogEnd(nodeFileSystem(directory), storage.incarnations.own);
+  expect(end?.nextBatch).toBe(12);
+  await storage.close();
+});
+
+it.each(['EIO', 'ENOSPC'] as const)(
+  'never repeats a sync that failed with %s, nor counts its batch',
+  async (code) => {
+    const failures = sharedFlag();
+    const restore = await injectDiskFault(
+      ({ name }, { failures, code }) =>
+        name === 'datasync' && Atomics.exchange(failures, 0, 0) ? code : undefined,
+      { failures, code },
+    );
+    onTestFinished(restore);
+    const storage = await openWalDirectory(directory);
+    await storage.save(writeOf([entryOf(1)]));
+    failures[0] = 1;
+    for (const index of [2, 3])
+      await expect(storage.save(writeOf([entryOf(index)]))).rejects.toMatchObject({
+        code: 'STORAGE_FAILED',
+        cause: { code },
+      });
+    await storage.close();
+    const end = await readLogEnd(nodeFileSystem(directory), storage.incarnations.own);
+    expect(end?.nextBatch).toBe(2);
+  },
+);
+
+it('keeps a batch waiting while the disk is full, and writes it when there is space', async () => {
+  const isFull = sharedFlag();
+  onTestFinished(
+    await injectDiskFault(({ name }, [isOn]) => (isOn && name === 'write' ? 'ENOSPC' : 0), isFull),
+  );
+  const storage = await openWalDirectory(directory, { reserveBytes: 0 });
+  await storage.save(writeOf([entryOf(1)]));
+  isFull[0] = 1;
+  const saved = storage.save(writeOf([entryOf(2)]));
+  await waitFor('a full disk', () => storage.space.isFull);
+  expect(storage.stats().batches).toBe(1);
+  isFull[0] = 0;
+  await storage.space.retry();
+  await saved;
+  await storage.close();
+  expect(await recoveredIndexes()).toEqual([1, 2]);
+});
+
+it('reports the time of the sync of a batch', async () => {
+  const delayMs = sharedFlag();
+  onTestFinished(await injectDiskFault(({ name }, [ms]) => (name === 'datasync' ? ms : 0), delayMs));
+  const storage = await openWalDirectory(directory);
+  delayMs[0] = 50;
+  await storage.save(writeOf([entryOf(1)]));
+  expect(storage.lastSyncMs?.()).toBeGreaterThan(45);
+  delayMs[0] = 0;
+  await storage.close();
+});
+
+it('fails its saves if the thread dies, and can be closed and opened again', async () => {
+  const trips = vi.spyOn(Worker.prototype, 'postMessage');
+  const storage = await openWalDirectory(directory);
+  await storage.save(writeOf([entryOf(1)]));
+  await (trips.mock.contexts[0] as Worker).terminate();
+  await expect(storage.save(writeOf([entryOf(2)]))).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+  await storage.close();
+  expect(await recoveredIndexes()).toEqual([1]);
+});
+
+it('never writes through a closed file, whose descriptor another file may have', async () => {
+  const thread = (await LogThread.start()) ?? expect.fail();
+  onTestFinished(() => thread.stop());
+  const first = await thread.open(join(directory, 'first'), 'wx+');
+  await first.close();
+  const second = await thread.open(join(directory, 'second'), 'wx+');
+  await expect(first.write([Uint8Array.of(1)], 0)).rejects.toMatchObject({ code: 'EBADF' });
+  await first.close();
+  expect(await second.size()).toBe(0);
+});
+
+it('uses the pool where no thread can be started', async () => {
+  onTestFinished(refuseThreads());
+  const storage = await openWalDirectory(directory);
+  expect(storage.lastSyncMs).toBeUndefined();
+  await storage.save(writeOf([entryOf(1)]));
+  await storage.close();
+  expect(await recoveredIndexes()).toEqual([1]);
+});
