@@ -8,6 +8,7 @@
 
 export * from './abort-listeners.js';
 export { addressKey } from './address-key.js';
+export * from './call-timeout.js';
 export * from './checks/arguments.js';
 export * from './checks/callback-guard.js';
 export { CheckedStateMachine } from './checks/checked-state-machine.js';

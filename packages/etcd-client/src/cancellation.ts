@@ -1,5 +1,13 @@
 /** Signals and time limits: the options that carry them, and waits that obey them. */
-import { checkSignal, onAbort, parseKnown, parseNumber, timerDelayMsMax } from '@synod/core/toolkit';
+import type { Clock } from '@synod/core';
+import {
+  afterCallTimeout,
+  checkSignal,
+  onAbort,
+  parseKnown,
+  parseNumber,
+  timerDelayMsMax,
+} from '@synod/core/toolkit';
 import { abortError, EtcdError } from './errors.js';
 
 /** Options of every operation that waits for the store. */
@@ -15,6 +23,15 @@ export interface StreamOptions {
   /** Ends the iteration without an error, as `break` and closing the client do. */
   readonly signal?: AbortSignal | undefined;
 }
+
+/** The global clock and timers. */
+export const systemClock: Clock = {
+  now: () => performance.now(),
+  after(delayMs, callback) {
+    const timer = setTimeout(callback, delayMs);
+    return () => clearTimeout(timer);
+  },
+};
 
 /** How long a call that can continue in the background waits for the store, in milliseconds. */
 export const startPatienceMs = 2000;
@@ -56,9 +73,14 @@ export class Scope {
   /** Ends the scope with `TIMED_OUT` after a time, if one is given. `problem` says what has not happened by then. */
   limit(timeoutMs: number | undefined, problem: string): this {
     if (timeoutMs === undefined || this.signal.aborted) return this;
-    const timeOut = () => this.end(new EtcdError('TIMED_OUT', `${problem} within ${timeoutMs} ms`));
-    const timer = setTimeout(timeOut, timeoutMs);
-    this.#cleanUps.push(() => clearTimeout(timer));
+    this.#cleanUps.push(systemClock.after(timeoutMs, () => this.#timeOut(timeoutMs, problem)));
+    return this;
+  }
+
+  /** Like {@link Scope.limit}, for a wait for the store: after a blocked event loop, answers that have arrived are read first. */
+  limitCall(timeoutMs: number | undefined, problem: string): this {
+    if (timeoutMs === undefined || this.signal.aborted) return this;
+    this.#cleanUps.push(afterCallTimeout(systemClock, timeoutMs, () => this.#timeOut(timeoutMs, problem)));
     return this;
   }
 
@@ -66,6 +88,10 @@ export class Scope {
   end(reason: unknown = 'ended'): void {
     for (const cleanUp of this.#cleanUps.splice(0)) cleanUp();
     this.#controller.abort(reason);
+  }
+
+  #timeOut(timeoutMs: number, problem: string): void {
+    this.end(new EtcdError('TIMED_OUT', `${problem} within ${timeoutMs} ms`));
   }
 }
 

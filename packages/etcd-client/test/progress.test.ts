@@ -398,3 +398,93 @@ test.each([
   expect([Math.round(tookMs), one.count('LeaseRevoke'), vi.getTimerCount()]).toEqual([waitMs, 0, 0]);
   expect(warnings.at(-1)).toContain('has not released the lock "job"');
 });
+
+/** Lets time pass in which no timer fires. Timers that are due afterwards find that they are late. */
+function block(ms: number): void {
+  const { now } = performance;
+  performance.now = () => now.call(performance) + ms;
+}
+
+/** Returns a channel whose calls of one method reach a member only after a time. */
+function delaying(one: ReturnType<typeof member>, slow: string, delayMs: number): Channel {
+  const start: Channel['start'] = (request, receiver) => {
+    if (request.method.method !== slow) return one.channel.start(request, receiver);
+    const timer = setTimeout(() => one.channel.start(request, receiver), delayMs);
+    return { resume() {}, cancel: () => clearTimeout(timer) };
+  };
+  return { ...one.channel, start };
+}
+
+test.each<[string, string, (client: Client) => Promise<unknown>]>([
+  ['a write', 'Put', (client) => client.keys('').put('a', 1, { timeoutMs: 100 })],
+  ['a lock', 'Txn', (client) => client.lock('job', { timeoutMs: 100 })],
+])('the answer to %s wins if it is read just after a late timer', async (_, slow, call) => {
+  const { client } = clientOf(delaying(member('one'), slow, 101));
+  const outcome = () => call(client).then(() => 'done', Object);
+  const punctual = outcome();
+  await pass(1000);
+  expect(await punctual).toMatchObject({ code: 'TIMED_OUT' });
+  const late = outcome();
+  await pass(1);
+  block(3000);
+  await pass(1000);
+  expect(await late).toBe('done');
+});
+
+test('a holder learns of its loss at the first late timer, although a renewal may still be answered', async () => {
+  const one = member('one');
+  const lock = await clientOf(delaying(one, 'LeaseKeepAlive', 60_000)).client.lock('job');
+  await pass(8990);
+  block(1000);
+  await pass(11);
+  expect(lock.signal.reason).toMatchObject({ code: 'SESSION_LOST' });
+});
+
+/** Takes and releases a lock some times, with a pause after each. Returns the numbers of grants, transactions and revocations. */
+async function lockRepeatedly(
+  one: ReturnType<typeof member>,
+  client: Client,
+  times: number,
+  pauseMs: number,
+) {
+  for (let count = 0; count < times; count++) {
+    await client.withLock('job', () => {});
+    await pass(pauseMs);
+  }
+  return ['LeaseGrant', 'Txn', 'LeaseRevoke'].map(one.count);
+}
+
+test('consecutive locks take two writes each, and their last lease is revoked', async () => {
+  const one = member('one');
+  const { client } = clientOf(one.channel);
+  expect(await lockRepeatedly(one, client, 100, 1)).toEqual([2, 199, 1]);
+  await pass(2500);
+  expect([one.count('LeaseRevoke'), one.count('LeaseKeepAlive')]).toEqual([2, 0]);
+});
+
+test('rare locks take three writes each', async () => {
+  const one = member('one');
+  expect(await lockRepeatedly(one, clientOf(one.channel).client, 5, 3000)).toEqual([5, 5, 5]);
+});
+
+test('a lock takes no spare lease with another TTL, or one whose renewal is due', async () => {
+  const one = member('one');
+  const { client } = clientOf(one.channel);
+  await lockRepeatedly(one, client, 2, 1);
+  await client.lock('other', { ttlMs: 60_000 });
+  expect(one.count('LeaseGrant')).toBe(3);
+  block(2500);
+  await client.lock('job');
+  expect(one.count('LeaseGrant')).toBe(4);
+});
+
+test('close() revokes a spare lease, and does not warn if the store is down', async () => {
+  for (const mode of ['works', 'stuck'] as const) {
+    const one = member('one');
+    const { client, warnings } = clientOf(one.channel);
+    await lockRepeatedly(one, client, 2, 1);
+    one.mode = mode;
+    await Promise.all([client.close(), pass(500)]);
+    expect([one.count('LeaseRevoke'), warnings]).toEqual([mode === 'works' ? 2 : 1, []]);
+  }
+});

@@ -47,6 +47,19 @@ const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
 const refusal = (effect: 'none' | 'unknown') => new SynodError({ code: 'NOT_LEADER', message: 'no', effect });
 
 describe('an open call', () => {
+  it('takes a result that is applied just after a late timer', async () => {
+    const { clock, open, call } = calls();
+    open.noticed(['opened', 7, 'process'], data);
+    const result = call();
+    await turn();
+    // The event loop is blocked for longer than the call's limit.
+    const now = clock.now.bind(clock);
+    clock.now = () => now() + 5000;
+    clock.advance(100);
+    answer(open, 1, 42);
+    expect(await result).toBe(42);
+  });
+
   it('waits for a session, and is sent again to each new leader', async () => {
     const { sent, open, call } = calls();
     const result = call();

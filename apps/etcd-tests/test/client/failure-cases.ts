@@ -1,5 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Channel, ChannelRequest } from '@synod/etcd-client/wire';
+import type { Client, Lock } from '@synod/etcd-client';
+import {
+  type Channel,
+  type ChannelRequest,
+  decode,
+  prefixBytes,
+  RpcError,
+  status,
+} from '@synod/etcd-client/wire';
 import {
   eventually,
   requireProgram,
@@ -46,6 +54,31 @@ function recording(fixture: Fixture) {
   return { client, replay };
 }
 
+/** Takes a lock until it has the key, and so the lease, of the one before. Also checks that the tokens grow. */
+async function lockWithSpareLease(fixture: Fixture, client: Client, name: string): Promise<Lock> {
+  for (let before = { key: '', token: 0 }; ; ) {
+    const lock = await client.lock(name);
+    const [key = ''] = await fixture.keysUnder(`${name}/`);
+    expect(lock.token).toBeGreaterThan(before.token);
+    if (key === before.key) return lock;
+    before = { key, token: lock.token };
+    await lock.release();
+  }
+}
+
+function deletesKey({ method, frame }: ChannelRequest): boolean {
+  if (method.method !== 'Txn') return false;
+  return decode('TxnRequest', frame, prefixBytes).success.some(
+    (each) => each.requestDeleteRange !== undefined,
+  );
+}
+
+/** Revokes the lease of a lock's key. On a slow machine, its client has done that already. */
+async function revokeIfExists(fixture: Fixture, key: string): Promise<void> {
+  const ID = BigInt(`0x${key.split('/').at(-1)}`);
+  await fixture.admin.call('LeaseRevoke', { ID }).catch(() => {});
+}
+
 export function lostMessages(it: Define): void {
   it('trap 4: a late copy of the requests for a lock leaves no key', async (fixture) => {
     const { client, replay } = recording(fixture);
@@ -60,6 +93,53 @@ export function lostMessages(it: Define): void {
     const { guard } = await client.lock('trap5');
     await replay('LeaseRevoke', 'DeleteRange');
     expect(await client.txn({ when: [guard], write: [] })).toMatchObject({ succeeded: true });
+  });
+
+  it('a late copy of a release leaves the next lock with the same lease and key alone', async (fixture) => {
+    const sent: [ChannelRequest, Channel][] = [];
+    const client = fixture.intercepted((request, receiver, channel) => {
+      sent.push([request, channel]);
+      return channel.start(request, receiver);
+    });
+    const lock = await lockWithSpareLease(fixture, client, 'reused');
+    const releases = sent.filter(([request]) => deletesKey(request));
+    expect(releases).not.toEqual([]);
+    for (const [request, channel] of releases)
+      await new Promise((onEnd) => channel.start(request, { onFrame: () => true, onEnd }));
+    expect(await client.txn({ when: [lock.guard], write: [] })).toMatchObject({ succeeded: true });
+    expect(await client.tryLock('reused')).toBeUndefined();
+  });
+
+  it('a lock takes a new lease if somebody has revoked the spare one', async (fixture) => {
+    const client = fixture.intercepted((request, receiver, channel) => channel.start(request, receiver));
+    for (const take of [client.lock, client.tryLock]) {
+      const earlier = await lockWithSpareLease(fixture, client, 'spare');
+      const [key = ''] = await fixture.keysUnder('spare/');
+      await earlier.release();
+      await revokeIfExists(fixture, key);
+      const lock = await take('spare');
+      expect([lock?.isHeld, fixture.warnings]).toEqual([true, []]);
+      await lock?.release();
+    }
+  });
+
+  it('a lease is not used again if the request for its key was sent twice', async (fixture) => {
+    const copies: [ChannelRequest, Channel][] = [];
+    let holdsBack = false;
+    const client = fixture.intercepted((request, receiver, channel) => {
+      if (!holdsBack || request.method.method !== 'Txn') return channel.start(request, receiver);
+      holdsBack = false;
+      copies.push([request, channel]);
+      queueMicrotask(() => receiver.onEnd(new RpcError(status.unavailable, 'delayed')));
+      return { resume() {}, cancel() {} };
+    });
+    await (await lockWithSpareLease(fixture, client, 'twice')).release();
+    holdsBack = true;
+    await client.withLock('twice', () => {});
+    expect(copies).toHaveLength(1);
+    for (const [request, channel] of copies)
+      await new Promise((onEnd) => channel.start(request, { onFrame: () => true, onEnd }));
+    expect(await fixture.keysUnder('twice/')).toEqual([]);
   });
 
   for (const method of ['LeaseGrant', 'Txn', 'LeaseRevoke'])

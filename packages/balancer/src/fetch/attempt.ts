@@ -3,7 +3,8 @@
  * arrived completely.
  */
 
-import { onAbort, timerDelayMs } from '@synod/core/toolkit';
+import type { Clock } from '@synod/core';
+import { afterCallTimeout, onAbort, timerDelayMs } from '@synod/core/toolkit';
 import type { Pick } from '../pick.js';
 import { Exchange, wasNeverSent } from './exchange.js';
 import { FetchObserver } from './observers.js';
@@ -50,6 +51,14 @@ interface AttemptSettings extends Balancing {
   readonly isHedging: boolean;
 }
 
+const systemClock: Clock = {
+  now: () => performance.now(),
+  after(delayMs, callback) {
+    const timer = setTimeout(callback, timerDelayMs(delayMs));
+    return () => clearTimeout(timer);
+  },
+};
+
 /**
  * Sends a request to one server.
  *
@@ -68,13 +77,13 @@ export function startAttempt(
   // signal directly.
   const own = isHedging || attemptTimeoutMs !== undefined ? new AbortController() : undefined;
   const followUntil = own && outgoing.signal && followSignal(outgoing.signal, own);
-  const timer =
+  const stopTimer =
     attemptTimeoutMs === undefined
       ? undefined
-      : setTimeout(() => {
+      : afterCallTimeout(systemClock, attemptTimeoutMs, () => {
           exchange.ended('failure');
           own?.abort(new DOMException(`no response within ${attemptTimeoutMs} ms`, 'TimeoutError'));
-        }, timerDelayMs(attemptTimeoutMs));
+        });
   const send = async (): Promise<AttemptResult> => {
     let response: Response | undefined;
     try {
@@ -98,7 +107,7 @@ export function startAttempt(
           response === undefined && (observer.isUsed ? !observer.hasStarted : wasNeverSent(error, origin)),
       };
     } finally {
-      clearTimeout(timer);
+      stopTimer?.();
       followUntil?.(response?.body ?? undefined);
     }
   };

@@ -1,8 +1,15 @@
 /** Calls to a cluster: the choice of the server, retries that cannot apply a write twice, time limits, and the login. */
 
 import { Balancer, type Endpoint, EndpointHealth, type Pick, RoundRobin } from '@synod/balancer';
-import { type Deferred, deferred, describeThrown, invariant, onAbort } from '@synod/core/toolkit';
-import { backoffMs, type CallOptions, waitAtMost } from '../cancellation.js';
+import {
+  afterCallTimeout,
+  type Deferred,
+  deferred,
+  describeThrown,
+  invariant,
+  onAbort,
+} from '@synod/core/toolkit';
+import { backoffMs, type CallOptions, systemClock, waitAtMost } from '../cancellation.js';
 import { abortError, EtcdError, hasCode, isTransient } from '../errors.js';
 import { Semaphore } from '../semaphore.js';
 import type { Channel, ChannelRequest } from '../wire/channel.js';
@@ -361,7 +368,7 @@ export class Connection {
       const startMs = performance.now();
       let response: Buffer | undefined;
       const onEnd = (error?: RpcError, isUnsent = false) => {
-        clearTimeout(timer);
+        stopTimer();
         stopListening();
         resolve(
           response ?? { error: error ?? new RpcError(status.internal, 'the response is empty'), isUnsent },
@@ -383,9 +390,9 @@ export class Connection {
         const isLeft = route !== this.#route && route.silentSinceMs !== undefined;
         if (moreMs < 1) giveUp(unanswered);
         else if (isLeft && route.patienceMs === 0 && this.#route.provenAtMs > startMs) giveUp(stuck);
-        else timer = setTimeout(timeOut, Math.min(moreMs, proofMs.interval));
+        else stopTimer = afterCallTimeout(systemClock, Math.min(moreMs, proofMs.interval), timeOut);
       };
-      let timer = setTimeout(timeOut, Math.min(Math.ceil(limitMs), proofMs.limit));
+      let stopTimer = afterCallTimeout(systemClock, Math.min(Math.ceil(limitMs), proofMs.limit), timeOut);
       const stopListening = this.#onCancel(signal, giveUp);
     });
   }

@@ -205,7 +205,10 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
     const conditions = parseConditions(when);
     const ttlMs = parseExpiry(options);
     let lease = session && leaseOf(session);
-    const scope = new Scope(options.signal).limit(timeoutMs, `${this.#describe(name)} could not be updated`);
+    const scope = new Scope(options.signal).limitCall(
+      timeoutMs,
+      `${this.#describe(name)} could not be updated`,
+    );
     const { signal } = scope;
     const deadline = this.#deadlineOf(options);
     try {

@@ -83,7 +83,7 @@ async function campaign(
   candidacy: AbortSignal,
   timeoutMs: number | undefined,
 ): Promise<Ticket | undefined> {
-  const scope = new Scope(candidacy).limit(timeoutMs, `${claim.subject} was not acquired`);
+  const scope = new Scope(candidacy).limitCall(timeoutMs, `${claim.subject} was not acquired`);
   const { signal } = scope;
   try {
     for (let failures = 0; ; failures++) {

@@ -2,8 +2,9 @@
  * Locks and semaphores, with the keys of etcd's Go package `concurrency`: each contender creates `NAME/LEASE`, and the keys
  * with the lowest create revisions hold the lock. Unlike there, other keys under `NAME/` do not count.
  *
- * Each attempt has a lease of its own, and a release revokes it. So tasks of one client exclude each other, and a delayed
- * copy of a request can neither create the key again nor delete that of a later attempt.
+ * Each attempt has a lease to itself, so tasks of one client exclude each other. A release revokes the lease, so a delayed
+ * copy of a request can neither create the key again nor delete that of a later attempt. If locks follow each other closely
+ * and the key was requested only once, a release deletes only that version of the key, and the next lock takes the lease.
  */
 import { describeValue, parseFunction, parseInteger, parseString } from '@synod/core/toolkit';
 import { backoffMs, type CallOptions, parseOptions, Scope, waitAtMost } from '../cancellation.js';
@@ -14,7 +15,8 @@ import { type Condition, revisionIs } from '../keys/transaction.js';
 import { watchRange } from '../keys/watch.js';
 import { lockKeysName, lockLimitName } from '../wire/rpc.js';
 import { LocalQueues, type Waiting } from './local-queues.js';
-import { keyDeleted, type Lease, openLease, parseTtl, type SessionOptions } from './session.js';
+import { keyDeleted, Lease, openLease, parseTtl, type SessionOptions } from './session.js';
+import { SpareLeases } from './spare-leases.js';
 
 /** Options of a lock. `signal` and `timeoutMs` apply to the wait. In `withLock`, `signal` also aborts the work's. */
 export interface LockOptions extends SessionOptions {
@@ -222,11 +224,11 @@ export function isContender(prefix: Prefix, { key, lease }: Stored): boolean {
 }
 
 function scopeOf(connection: Connection, { subject }: Claim, { signal, timeoutMs }: LockOptions): Scope {
-  return new Scope(signal, connection.closing).limit(timeoutMs, `${subject} was not acquired`);
+  return new Scope(signal, connection.closing).limitCall(timeoutMs, `${subject} was not acquired`);
 }
 
 /**
- * Makes one attempt with a new lease, which is revoked unless the attempt returns a ticket. With `triesAgain`, a lease that
+ * Makes one attempt with a new or a spare lease, which is closed unless the attempt returns a ticket. With `triesAgain`, a lease that
  * was not renewed in time is no error.
  *
  * @param isFirst - Decides, or waits, if there are other keys under the name.
@@ -241,17 +243,22 @@ async function contend(
   const { subject, ttlMs, limit } = claim;
   const scope = new Scope(waiting.signal);
   let opened: Lease | undefined;
+  /** Whether the lease is a spare one, and no key has shown yet that it still exists. */
+  let isUnproven = false;
   try {
     const { lease, ticket } = await LocalQueues.of(connection).forEntry(waiting, async () => {
-      const lease = await openLease(connection, `the place in the queue for ${subject}`, {
-        ttlMs,
-        ...waiting,
-      });
+      const place = `the place in the queue for ${subject}`;
+      const spare = SpareLeases.of(connection).take(ttlMs);
+      const lease = spare
+        ? new Lease(connection, place, spare)
+        : await openLease(connection, place, { ttlMs, ...waiting });
       opened = lease;
+      isUnproven = spare !== undefined;
       scope.follow(lease.signal);
       const options = { signal: scope.signal, timeoutMs: waiting.timeoutMs };
       return { lease, ticket: await enqueue(connection, claim, lease, options, onlyIfFirst) };
     });
+    isUnproven &&= !lease.isAlive;
     const isHeld = ticket !== undefined && (ticket.keys <= limit || (await isFirst(ticket, scope.signal)));
     if (!lease.isAlive) throw abortError(lease.signal);
     if (isHeld) lease.hold(subject);
@@ -260,7 +267,7 @@ async function contend(
   } catch (error) {
     const hasLapsed = hasCode(error, 'SESSION_LOST') && opened?.isOverdue;
     if (opened !== undefined) await waitAtMost(withdrawMsMax, undefined, opened.close());
-    if (hasLapsed && triesAgain) return undefined;
+    if ((hasLapsed && triesAgain) || (isUnproven && hasCode(error, 'SESSION_LOST'))) return undefined;
     throw error;
   } finally {
     scope.end();
@@ -286,10 +293,13 @@ async function enqueue(
     success: [{ requestPut: { key, value, lease: lease.id } }, count],
     failure: [{ requestRange: { key, keysOnly: true } }, count],
   };
-  const response = await connection.call('Txn', request, { isRepeatable: true, ...options });
+  let attempts = 0;
+  const onAttempt = () => void attempts++;
+  const response = await connection.call('Txn', request, { isRepeatable: true, onAttempt, ...options });
   const [own, all] = response.responses.map(({ responseRange }) => responseRange);
   const token = response.succeeded ? revisionOf(response) : own?.kvs[0]?.createRevision;
   if (token === undefined) return undefined;
+  if (kind === 'lock' && attempts === 1 && response.succeeded) lease.onlyKey = { key, token };
   const keys = all?.count || Number.POSITIVE_INFINITY;
   const metadata = kind === 'lock' ? { [lockLimitName]: `${limit}` } : {};
   void lease.followKey(key, revisionOf(response), { metadata, isWaiter: keys > limit });

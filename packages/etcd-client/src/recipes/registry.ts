@@ -130,7 +130,10 @@ class Listing implements Registration {
   }
 
   async start({ signal, timeoutMs }: CallOptions): Promise<void> {
-    const scope = new Scope(signal, this.#scope.signal).limit(timeoutMs, `${this.#subject} did not complete`);
+    const scope = new Scope(signal, this.#scope.signal).limitCall(
+      timeoutMs,
+      `${this.#subject} did not complete`,
+    );
     try {
       await this.#reconcile({ signal: scope.signal, timeoutMs });
     } catch (error) {

@@ -2,11 +2,13 @@
 import { InvalidArgumentError } from '@synod/core';
 import { deferred, describeThrown, describeValue, onAbort, parseInteger } from '@synod/core/toolkit';
 import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
-import type { Connection } from '../connection/connection.js';
+import type { CallPolicy, Connection } from '../connection/connection.js';
 import { proofMs, type Route } from '../connection/route.js';
 import { waitForRelease } from '../connection/shutdown.js';
 import { EtcdError, hasCode, isTransient } from '../errors.js';
+import { revisionIs } from '../keys/transaction.js';
 import { untilDeleted, type WatchPlan } from '../keys/watch.js';
+import { type Grant, SpareLeases } from './spare-leases.js';
 
 /** Options of a session, and of what is built on one. */
 export interface SessionOptions extends CallOptions {
@@ -73,7 +75,8 @@ export async function openLease(
   subject: string,
   options: SessionOptions,
 ): Promise<Lease> {
-  const TTL = Math.ceil(parseTtl(options.ttlMs) / 1000);
+  const askedMs = parseTtl(options.ttlMs);
+  const TTL = Math.ceil(askedMs / 1000);
   const scope = new Scope(options.signal, connection.closing);
   let sentAtMs = 0;
   const onAttempt = () => {
@@ -83,7 +86,10 @@ export async function openLease(
     // The store chooses the id, so a repeated request only leaves a lease without keys, which expires.
     const policy = { isRepeatable: true, signal: scope.signal, timeoutMs: options.timeoutMs, onAttempt };
     const granted = await connection.call('LeaseGrant', { TTL }, policy);
-    return new Lease(connection, subject, granted.ID, granted.TTL * 1000, sentAtMs);
+    const ttlMs = granted.TTL * 1000;
+    const renewalAtMs = sentAtMs + renewAt * ttlMs;
+    const epoch = connection.epochs.ended;
+    return new Lease(connection, subject, { id: granted.ID, askedMs, ttlMs, sentAtMs, renewalAtMs, epoch });
   } finally {
     scope.end();
   }
@@ -95,7 +101,13 @@ export class Lease implements Session {
   readonly signal: AbortSignal;
   /** Whether renewals continue after a loss, as the store may not have expired the lease. The owner must then close it. */
   outlivesLoss = false;
+  /**
+   * The only key of the lease, with its create revision. Set it only if no delayed copy of a request can create the key
+   * again. `close` may then delete the key and keep the lease for another lock.
+   */
+  onlyKey: { readonly key: Uint8Array; readonly token: number } | undefined;
   readonly #connection: Connection;
+  readonly #grant: Grant;
   #subject: string;
   readonly #ttlMs: number;
   /** Tells the owner to stop. */
@@ -111,10 +123,12 @@ export class Lease implements Session {
   readonly #held = deferred();
   #closed: Promise<void> | undefined;
 
-  constructor(connection: Connection, subject: string, id: bigint, ttlMs: number, sentAtMs: number) {
+  constructor(connection: Connection, subject: string, grant: Grant) {
+    const { id, ttlMs, sentAtMs, epoch } = grant;
     const { begun, workEnded, ended } = connection.shutdown;
     this.id = id;
     this.#connection = connection;
+    this.#grant = grant;
     this.#subject = subject;
     this.#ttlMs = ttlMs;
     this.#confirmedAtMs = sentAtMs;
@@ -123,7 +137,6 @@ export class Lease implements Session {
     this.signal = this.#scope.signal;
     this.#detach = onAbort(workEnded, () => void this.close());
     // A restored store may have the lease, but not the keys that were attached to it, or keys that were released.
-    const epoch = connection.epochs.ended;
     onAbort(
       this.#renewal.signal,
       onAbort(epoch, () => this.lose(epoch.reason)),
@@ -197,7 +210,7 @@ export class Lease implements Session {
     this.#isLost = this.wasLost;
     this.#stopRenewing();
     this.#scope.end(new EtcdError('CLOSED', `${this.#subject} has been released`));
-    this.#closed ??= this.#connection.shutdown.waitForCleanUp(this.#revoke());
+    this.#closed ??= this.#connection.shutdown.waitForCleanUp(this.#release());
     return waitForRelease(this.#closed, limits);
   }
 
@@ -210,19 +223,22 @@ export class Lease implements Session {
     this.#renewal.end();
   }
 
-  /** Each wait in this loop ends by the time to give up, so no other timer is needed. */
   async #renewRegularly(): Promise<void> {
     const { signal } = this.#renewal;
     for (let pauseMs = this.#msUntil(renewAt); ; pauseMs = Math.max(this.#msUntil(renewAt), backoffMs(4))) {
       await waitAtMost(Math.min(pauseMs, this.#msLeft()), signal);
       // Reading the property checks the time.
       if (!this.isAlive && signal.aborted) return;
+      // A late timer of a call is extended, but the owner must learn of a loss at once.
+      const giveUp = setTimeout(() => this.isAlive, this.#msLeft());
       try {
         if (!(await this.#renew(signal))) return this.lose('its lease has expired or was revoked');
       } catch (error) {
         if (signal.aborted) return;
         if (hasCode(error, 'SESSION_LOST')) return this.lose(error);
         this.#problem ??= error;
+      } finally {
+        clearTimeout(giveUp);
       }
     }
   }
@@ -252,8 +268,12 @@ export class Lease implements Session {
       return true;
     });
     const patienceMs = Math.min(Math.max(proofMs.retry, this.#ttlMs / 10, route.patienceMs), proofMs.limit);
-    if ((await waitAtMost(Math.min(patienceMs, this.#msLeft()), signal, confirming)) || signal.aborted)
-      return true;
+    const patience = new Scope(signal).limitCall(
+      Math.min(patienceMs, this.#msLeft()),
+      'no proof has arrived',
+    );
+    const isProven = await waitAtMost(Infinity, patience.signal, confirming).finally(() => patience.end());
+    if (isProven || signal.aborted) return true;
     this.#problem ??= `${route.channel.name} answers, but makes no progress`;
     this.#connection.leave(route);
     return true;
@@ -265,17 +285,39 @@ export class Lease implements Session {
     this.#problem = undefined;
   }
 
-  /** Resolves after the first attempt. Further ones follow when the store is back, so that no successor waits for the TTL. */
-  async #revoke(isFirst = true): Promise<void> {
-    const { timeoutMs, warn } = this.#connection.settings;
+  /** Frees the keys of the lease. Resolves after the first attempt. */
+  async #release(): Promise<void> {
+    const spares = SpareLeases.of(this.#connection);
+    if (this.onlyKey === undefined || this.#isLost || !spares.noteRelease(this.#grant))
+      return await this.#revoke();
+    const { key, token } = this.onlyKey;
+    // The next lock can have the same key. The comparison keeps a delayed copy of this request from deleting it.
+    const compare = [revisionIs(key, 'createRevision', token).compare];
+    const request = { compare, success: [{ requestDeleteRange: { key } }] };
     try {
-      const policy = { isRepeatable: true, timeoutMs: Math.min(timeoutMs, this.#ttlMs) };
-      await this.#connection.call('LeaseRevoke', { ID: this.id }, policy);
+      const { succeeded } = await this.#connection.call('Txn', request, this.#releasePolicy);
+      if (succeeded && spares.keep(this.#grant)) return;
     } catch (error) {
-      if (hasCode(error, 'SESSION_LOST') || hasCode(error, 'CLOSED')) return;
-      if (isFirst) warn(`${this.#subject} could not be released yet`, error);
-      if (isTransient(error)) void this.#connection.untilWorking().then(() => this.#revoke(false));
+      if (isTransient(error)) return this.#releaseFailed(error, true);
     }
+    await this.#revoke();
+  }
+
+  async #revoke(isFirst = true): Promise<void> {
+    await this.#connection
+      .call('LeaseRevoke', { ID: this.id }, this.#releasePolicy)
+      .catch((error: unknown) => this.#releaseFailed(error, isFirst));
+  }
+
+  get #releasePolicy(): CallPolicy {
+    return { isRepeatable: true, timeoutMs: Math.min(this.#connection.settings.timeoutMs, this.#ttlMs) };
+  }
+
+  /** Revokes the lease when the store is back, so that no successor waits for the TTL. */
+  #releaseFailed(error: unknown, isFirst: boolean): void {
+    if (hasCode(error, 'SESSION_LOST') || hasCode(error, 'CLOSED')) return;
+    if (isFirst) this.#connection.settings.warn(`${this.#subject} could not be released yet`, error);
+    if (isTransient(error)) void this.#connection.untilWorking().then(() => this.#revoke(false));
   }
 
   /** Returns the time until the owner must be told of a loss. After that, it only limits each renewal. */

@@ -1,6 +1,6 @@
 /** Limits the wait for work that cannot be interrupted. */
 import { type Clock, type Effect, SynodError } from '@synod/core';
-import { onAbort } from '@synod/core/toolkit';
+import { afterCallTimeout, onAbort } from '@synod/core/toolkit';
 import { type CallOptions, checkCall } from './call-table.js';
 
 /** Time in which work can react to the signal itself, even if it waits for a batch, in milliseconds. */
@@ -35,7 +35,9 @@ export function limitWait<Value>(
   return new Promise<Value>((resolve, reject) => {
     const endAfter = (delayMs: number, code: string, message: string) =>
       cancels.push(
-        clock.after(delayMs, () => reject(new SynodError({ code, message, effect, cause: signal?.reason }))),
+        afterCallTimeout(clock, delayMs, () =>
+          reject(new SynodError({ code, message, effect, cause: signal?.reason })),
+        ),
       );
     const abort = () => endAfter(abortGraceMs, 'ABORTED', `${what} was aborted by its caller`);
     if (Number.isFinite(timeoutMs)) endAfter(timeoutMs, 'TIMED_OUT', `${what} timed out: ${advice}`);

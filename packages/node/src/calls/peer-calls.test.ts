@@ -83,3 +83,17 @@ it.each([
   await deliver(0, 1);
   expect(await refused).toMatchObject({ code, effect: 'none', retryable: true });
 });
+
+it('takes an answer that is read just after a late timer', async () => {
+  const { clock, start, deliver } = network();
+  const a = start('a');
+  start('b').handle('echo', (request) => request.slice());
+  const answer = call(a, 7);
+  await deliver(0);
+  // The event loop is blocked for a second.
+  const now = clock.now.bind(clock);
+  clock.now = () => now() + 1000;
+  clock.advance(100);
+  await deliver(1);
+  expect(await answer).toEqual(Uint8Array.of(7));
+});

@@ -14,6 +14,7 @@ import {
   SynodError,
 } from '@synod/core';
 import {
+  afterCallTimeout,
   describeThrown,
   onAbort,
   parseBytes,
@@ -301,7 +302,7 @@ export class PeerCalls {
 
   #planCheck(): void {
     const { clock } = this.#platform;
-    this.#cancelCheck ??= clock.after(checkMs, () => {
+    this.#cancelCheck ??= afterCallTimeout(clock, checkMs, () => {
       this.#cancelCheck = undefined;
       const nowMs = clock.now();
       this.#fail(({ to, timeoutMs, endMs }) =>

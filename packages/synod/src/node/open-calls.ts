@@ -6,7 +6,7 @@
  */
 
 import { type Clock, isSynodError, type NodeId, SynodError } from '@synod/core';
-import { onAbort } from '@synod/core/toolkit';
+import { afterCallTimeout, onAbort } from '@synod/core/toolkit';
 import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/node';
 import { isOverLimit } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
@@ -320,7 +320,7 @@ export class OpenCalls {
 
   #startTimer(): void {
     if (this.#hasEnded) return;
-    this.#stopTimer ??= this.#parts.clock.after(checkMs, () => {
+    this.#stopTimer ??= afterCallTimeout(this.#parts.clock, checkMs, () => {
       this.#stopTimer = undefined;
       this.#check();
       if (this.#calls.size > 0 || this.#session === undefined) this.#startTimer();

@@ -3,7 +3,7 @@
  * aborted, or when the connection ends.
  */
 import type { Clock } from '@synod/core';
-import { onAbort } from '@synod/core/toolkit';
+import { afterCallTimeout, onAbort } from '@synod/core/toolkit';
 import { definiteFailure, ExchangeError, indefiniteFailure } from './exchange-error.js';
 import type { ExchangeItem, ExchangeLink, Failure } from './exchange-items.js';
 
@@ -78,7 +78,7 @@ export class OutgoingCalls {
           signal?.reason,
         ),
       );
-      const stopTimer = this.#clock.after(remainingMs, () =>
+      const stopTimer = afterCallTimeout(this.#clock, remainingMs, () =>
         abandon(
           indefiniteFailure('DEADLINE_EXCEEDED', `${peer} did not answer ${method} within ${remainingMs} ms`),
         ),

@@ -1,0 +1,112 @@
+/**
+ * Leases whose lock was released, kept briefly for the client's next lock. That lock then needs two replicated writes
+ * instead of three. A spare lease has no keys and is not renewed, and only one attempt has it at a time.
+ */
+import { onAbort } from '@synod/core/toolkit';
+import { waitAtMost } from '../cancellation.js';
+import type { Connection } from '../connection/connection.js';
+
+/** A lease as the store has granted it. */
+export interface Grant {
+  readonly id: bigint;
+  /** The time to live that was asked for, and the one that was granted, in milliseconds. */
+  readonly askedMs: number;
+  readonly ttlMs: number;
+  /** When the request was sent, on the clock of `performance.now()`. */
+  readonly sentAtMs: number;
+  /** When the first renewal is due, on the same clock. */
+  readonly renewalAtMs: number;
+  /** Aborted when the store is restored or replaced. */
+  readonly epoch: AbortSignal;
+}
+
+interface Spare {
+  readonly grant: Grant;
+  /** Revokes the lease, unless a lock has taken it. */
+  readonly timer: NodeJS.Timeout;
+}
+
+/** Longest time after its grant for which a lease is used again, in milliseconds. */
+const reuseMsMax = 2500;
+/** The leases of a larger burst of locks are revoked at their release. */
+const sparesMax = 32;
+/** How long `close()` waits for a revocation, in milliseconds. Nothing depends on it, so it must not cause a warning. */
+const closeWaitMs = 400;
+const byConnection = new WeakMap<Connection, SpareLeases>();
+
+/** The spare leases of one client. */
+export class SpareLeases {
+  readonly #connection: Connection;
+  readonly #spares = new Set<Spare>();
+  #releasedAtMs = Number.NEGATIVE_INFINITY;
+
+  private constructor(connection: Connection) {
+    this.#connection = connection;
+    onAbort(connection.closing, () => {
+      for (const spare of this.#spares) this.#revoke(spare);
+    });
+  }
+
+  static of(connection: Connection): SpareLeases {
+    const spares = byConnection.get(connection) ?? new SpareLeases(connection);
+    byConnection.set(connection, spares);
+    return spares;
+  }
+
+  /**
+   * Records the release of a lock, and returns whether its lease is worth keeping. If no lock takes it, its revocation
+   * is a fourth write. So it is not kept after a rare lock, nor once half of its time for reuse has passed.
+   */
+  noteRelease(grant: Grant): boolean {
+    const nowMs = performance.now();
+    const isConsecutive = nowMs - this.#releasedAtMs < reuseMsMax;
+    this.#releasedAtMs = nowMs;
+    const isFresh = nowMs - grant.sentAtMs < reusableUntil(grant) - nowMs;
+    return isConsecutive && isFresh && this.#hasPlace;
+  }
+
+  /** Keeps a lease that has no keys. Returns false if the caller must revoke it instead. */
+  keep(grant: Grant): boolean {
+    if (!this.#hasPlace) return false;
+    const leftMs = Math.max(0, reusableUntil(grant) - performance.now());
+    const timer = setTimeout(() => this.#revoke(spare), leftMs).unref();
+    const spare = { grant, timer };
+    this.#spares.add(spare);
+    return true;
+  }
+
+  /** Removes and returns a lease with a time to live. Somebody else may have revoked it. */
+  take(askedMs: number): Grant | undefined {
+    for (const spare of this.#spares) {
+      const { grant } = spare;
+      // After a blocked event loop, the timer may not have fired yet.
+      if (grant.askedMs !== askedMs || grant.epoch.aborted || performance.now() >= reusableUntil(grant))
+        continue;
+      this.#remove(spare);
+      return grant;
+    }
+    return undefined;
+  }
+
+  get #hasPlace(): boolean {
+    return this.#spares.size < sparesMax && !this.#connection.closing.aborted;
+  }
+
+  /** A failure is ignored: the lease then expires. */
+  #revoke(spare: Spare): void {
+    this.#remove(spare);
+    if (spare.grant.epoch.aborted) return;
+    const revoked = this.#connection.call('LeaseRevoke', { ID: spare.grant.id }, { isRepeatable: true });
+    void this.#connection.shutdown.waitForCleanUp(waitAtMost(closeWaitMs, undefined, revoked));
+  }
+
+  #remove(spare: Spare): void {
+    this.#spares.delete(spare);
+    clearTimeout(spare.timer);
+  }
+}
+
+/** A lease is not used again once its renewal is due, so its next holder has as much time left as any other. */
+function reusableUntil({ sentAtMs, renewalAtMs }: Grant): number {
+  return Math.min(sentAtMs + reuseMsMax, renewalAtMs);
+}
