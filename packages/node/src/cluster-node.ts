@@ -504,6 +504,12 @@ export class ClusterNode<Result> {
     return this.#addresses.others();
   }
 
+  /** Says why this node cannot work with a peer: they are not connected, or do not match. Otherwise returns `undefined`. */
+  problemWith(peer: NodeId): string | undefined {
+    if (!this.platform.transport.connected().includes(peer)) return this.#problems.explain(this.id, peer);
+    return this.#parts.identities.mismatches.find((each) => each.peer === peer)?.refusal.reason;
+  }
+
   /** Returns the state of this node. */
   status(): NodeStatus {
     const status = statusOf(this.#parts, this.platform);

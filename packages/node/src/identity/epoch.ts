@@ -47,6 +47,6 @@ export function epochRefusal(own: NodeEpoch, peer: NodeEpoch): HelloRefusal | un
     code: 'WRONG_EPOCH',
     reason:
       `${peer.id} belongs to epoch ${peer.epoch}, but ${own.id} to epoch ${own.epoch}: one cluster was restored or ` +
-      'recovered, or they were founded separately. A restore does not repair a single member',
+      'recovered, or they were founded separately. Check the addresses. To repair one member, replace it',
   };
 }

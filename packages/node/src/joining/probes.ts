@@ -163,9 +163,9 @@ export class Probes {
     this.#probed.add(key);
     try {
       await this.#node.platform.network?.askToJoin(address, this.#probeFor(peer), lifecycle.ended);
-      this.#addresses.probed(peer, address, true);
+      this.#probeEnded(peer, address);
     } catch (error) {
-      this.#addresses.probed(peer, address, false);
+      this.#probeEnded(peer, address, error);
       if (!isSynodError(error) || error.retryable) pauseMs = 0;
       else if (!lifecycle.hasEnded) this.#refused(peer, error);
     }
@@ -174,6 +174,11 @@ export class Probes {
     await sleep(clock, Math.max(pauseMs, dueMs - clock.now()), lifecycle.ended);
     this.#probed.delete(key);
     if (!lifecycle.hasEnded) this.#probeAll();
+  }
+
+  #probeEnded(peer: NodeId, address: string, error?: unknown): void {
+    this.#addresses.probed(peer, address, error === undefined);
+    if (address === this.#addresses.of(peer).peer) this.#deps.problems.probed(peer, address, error);
   }
 
   #refused(peer: NodeId, { code, message: reason }: SynodError): void {

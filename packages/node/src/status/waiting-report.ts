@@ -4,6 +4,7 @@
  */
 
 import type { Clock, DisconnectCode, HelloRefusal, NodeId } from '@synod/core';
+import { describeThrown } from '@synod/core/toolkit';
 import type { EventStream } from '../contracts/events.js';
 import type { PlatformEvent } from '../contracts/platform.js';
 import { recoveriesOf } from '../identity/epoch.js';
@@ -40,12 +41,16 @@ export class PeerProblems {
   /** Why the last probe at the address in `join` has failed. */
   join: string | undefined;
   readonly #problems = new Map<NodeId, Problem>();
+  /** Why the last probe has failed. Only the node with the smaller id connects, so the other one has no other evidence. */
+  readonly #probes = new Map<NodeId, string>();
+  /** Why the last connection from an unidentified sender failed, until an incoming connection has succeeded. */
   #incoming: string | undefined;
 
   /** Updates the problems from a transport event. */
   update(event: PlatformEvent): void {
     if (event.type === 'up') {
       this.#problems.delete(event.peer);
+      this.#probes.delete(event.peer);
       if (!event.dialed) this.#incoming = undefined;
     } else if (event.type === 'handshakeFailed') this.#incoming = event.reason;
     else if (event.type === 'retrying')
@@ -55,17 +60,22 @@ export class PeerProblems {
     }
   }
 
+  /** Records how the probe of a peer has ended. */
+  probed(peer: NodeId, address: string, error?: unknown): void {
+    // If a host name has several addresses and all fail, Node.js reports an `AggregateError` without a message.
+    const cause: unknown = error instanceof AggregateError ? error.errors[0] : error;
+    if (error === undefined) this.#probes.delete(peer);
+    else this.#probes.set(peer, `a request to ${address} failed: ${describeThrown(cause)}`);
+  }
+
+  /** Says why the node `own` has no connection to a peer. */
+  explain(own: NodeId, peer: NodeId): string {
+    return this.of(peer)?.text ?? this.#probes.get(peer) ?? notConnected(own, peer, this.#incoming);
+  }
+
   /** Returns the last problem with a peer. */
   of(peer: NodeId): Problem | undefined {
     return this.#problems.get(peer);
-  }
-
-  /**
-   * Returns why the last connection from an unidentified sender failed; `undefined` once an incoming connection has
-   * succeeded.
-   */
-  get incoming(): string | undefined {
-    return this.#incoming;
   }
 
   /** Records a problem, unless a refusal is already recorded. The refusal explains why the connection then closed. */
@@ -89,8 +99,9 @@ export function describeWaiting(
 ): string | undefined {
   const { id, leader, membership } = status.engine;
   const problemByPeer = new Map<NodeId, Problem>();
+  // The refusal of a node that has been replaced since is no problem any more.
   for (const { peer, refusal } of status.admission.refusedBy)
-    problemByPeer.set(peer, refusedBy('peer', refusal));
+    if (peers.includes(peer)) problemByPeer.set(peer, refusedBy('peer', refusal));
   for (const { peer, refusal } of status.mismatches)
     problemByPeer.set(peer, { text: refusal.reason, refusal });
   if (status.diverged) return status.explanation;
@@ -102,7 +113,7 @@ export function describeWaiting(
     const problem = problems.of(peer);
     // While there is a leader, a peer that is down is not reported. A refused certificate is reported, because an
     // operator must fix it.
-    if (!hasLeader) problemByPeer.set(peer, problem ?? { text: notConnected(id, peer, problems.incoming) });
+    if (!hasLeader) problemByPeer.set(peer, problem ?? { text: problems.explain(id, peer) });
     else if (problem?.code === 'TLS_FAILED' || problem?.refusal?.code === 'WRONG_CERTIFICATE')
       problemByPeer.set(peer, problem);
   }

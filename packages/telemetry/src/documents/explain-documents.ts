@@ -97,6 +97,8 @@ export interface PeerSignals {
   readonly loss: number;
   /** How far the peer's wall clock is ahead of this node's. The possible measurement error is subtracted. */
   readonly clockOffsetMs?: number | undefined;
+  /** Why the node cannot work with the peer. If they are connected, their clusters or settings do not match. */
+  readonly problem?: string | undefined;
   /** Why the last connection or attempt ended; absent while connected. */
   readonly failure?: string | undefined;
   /** The code of `failure`, if it has one. */

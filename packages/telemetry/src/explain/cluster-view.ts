@@ -133,13 +133,23 @@ export function isCurrent({ ageMs, recurs }: Occurrence): boolean {
 }
 
 /** Returns whether a link is connected and pings on it are answered. */
-export function works({ connected, silentMs }: PeerSignals): boolean {
-  return connected && silentMs <= limits.silentMs;
+export function works(link: PeerSignals): boolean {
+  return link.connected && !isMismatched(link) && link.silentMs <= limits.silentMs;
+}
+
+/** Returns whether two nodes are connected, but ignore each other because their clusters or settings differ. */
+export function isMismatched({ connected, problem }: PeerSignals): boolean {
+  return connected && problem !== undefined;
+}
+
+/** Returns whether a node is still waiting to found or join a cluster. */
+export function isUnadmitted({ transport }: NodeStatusDocument): boolean {
+  return Object(transport?.admission).admitted === false;
 }
 
 /** Returns whether a link carries data, even if the answers to pings are late. */
 export function carries(link: PeerSignals): boolean {
-  return works(link) || (link.connected && Boolean(link.flow?.receivedBytesPerSecond));
+  return works(link) || (link.connected && !isMismatched(link) && Boolean(link.flow?.receivedBytesPerSecond));
 }
 
 /** Returns the time since any of the links last worked; `undefined` if the list is empty. */

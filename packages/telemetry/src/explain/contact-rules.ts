@@ -6,6 +6,8 @@ import { adviceFor, lostDiskExitCode } from './advice.js';
 import {
   type ClusterView,
   carries,
+  isMismatched,
+  isUnadmitted,
   type Link,
   type Note,
   type ObservedNode,
@@ -44,7 +46,14 @@ export function contactFaults(view: ClusterView): readonly (Symptom | Note)[] {
     return found === undefined ? [] : { id: node.id, found };
   });
   const explained = [...foreign, ...away.map(({ id }) => id)];
-  const links = view.links.filter(({ from, peer }) => !explained.includes(from) && !explained.includes(peer));
+  // Nodes without a common cluster do not answer each other's pings.
+  const isUnfounded = (link: Link) =>
+    link.connected &&
+    !isMismatched(link) &&
+    view.reports.some((each) => each.id === link.from && isUnadmitted(each));
+  const links = view.links.filter(
+    (link) => !explained.includes(link.from) && !explained.includes(link.peer) && !isUnfounded(link),
+  );
   // A node whose event loop is usually stalled loses its connections on any network.
   const isStalled = ({ from }: Link) =>
     view.reports.some(
@@ -199,6 +208,13 @@ function broken({ nodes, between, links }: Place, view: ClusterView): Cause {
       cause: `A certificate that ${expired.peer} uses for connections between nodes expired at ${new Date(expired.probe?.certificateExpiresAtMs ?? 0).toISOString()}.`,
       next: renewCertificate(expired.peer),
     };
+  const mismatch = links.find(isMismatched)?.problem;
+  if (mismatch !== undefined)
+    return {
+      code: 'PEER_REFUSED',
+      cause: `The connection between ${between} is not used: ${mismatch}.`,
+      next: `Remove that difference on ${nodes.join(' or ')}.`,
+    };
   const refusal = links.find(isRefused)?.refusal;
   const reason = refusal?.reason ?? links.find((link) => failsAtTls(link, view))?.failure;
   if (reason !== undefined)
@@ -210,9 +226,10 @@ function broken({ nodes, between, links }: Place, view: ClusterView): Cause {
         : 'Compare the certificates of these nodes, the authorities that they trust, and their clocks.',
     };
   const failed = links.find(({ probe }) => probe !== undefined && probe.result !== 'responds');
+  const known = links.find(({ problem, failure }) => problem ?? failure);
   const step = failed
     ? `from ${failed.from}, ${describeProbe(failed)}`
-    : links.find(({ failure }) => failure)?.failure;
+    : known && `from ${known.from} to ${known.peer}, ${known.problem ?? known.failure}`;
   const unseen = view.nodes.filter(
     ({ id, status, clientPort }) =>
       !status && clientPort?.result !== 'responds' && links.some(({ peer }) => peer === id),
@@ -221,10 +238,11 @@ function broken({ nodes, between, links }: Place, view: ClusterView): Cause {
     unseen.length === 0
       ? `The nodes are running${failed?.probe?.result === 'closed' ? ', or still starting' : ''}.`
       : `${formatList(unseen.map(({ id }) => id))} may be down, or the network.`;
+  const doAllRespond = unseen.length > 0 && links.every(({ probe }) => probe?.result === 'responds');
   const isName = failed?.probe?.result === 'unresolved';
   return {
     code: isName ? 'NAME_UNRESOLVED' : 'LINK_BROKEN',
-    cause: `There is no connection between ${between}${step ? `: ${step}` : ''}.${isName ? '' : ` ${doubt}`}`,
+    cause: `There is no connection between ${between}${step ? `: ${step}` : ''}.${isName || doAllRespond ? '' : ` ${doubt}`}`,
     next: isName
       ? `Check that name, and the DNS on ${failed.from}.`
       : 'Check the addresses, and the routes and firewalls in both directions. Ask a node on the other side too.',
@@ -286,7 +304,9 @@ function slow({ nodes, between, links }: Place, view: ClusterView): Symptom {
 }
 
 /** Returns whether handshakes have been refused for longer than it takes all nodes to learn of a new member. */
-function isRefused({ refusal, probe, silentMs }: Link): boolean {
+function isRefused(link: Link): boolean {
+  if (isMismatched(link)) return true;
+  const { refusal, probe, silentMs } = link;
   return (
     refusal !== undefined &&
     refusal.ageMs < limits.recentMs &&
@@ -304,7 +324,9 @@ function complete(cause: Cause, nodes: readonly NodeId[], links: readonly Link[]
     const silence = `${link.peer} has not answered for ${formatDuration(link.silentMs)}`;
     return {
       node: link.from,
-      fact: [silence, describeProbe(link), link.refusal?.code ?? link.failure].filter(Boolean).join('; '),
+      fact: [silence, describeProbe(link), link.refusal?.code ?? link.problem ?? link.failure]
+        .filter(Boolean)
+        .join('; '),
     };
   });
   const effect = 'A node without contact to the leader stores no entries, and its clients fail.';

@@ -320,6 +320,7 @@ describe('findings', () => {
     ['WARNING_REPEATS n2', warning('backupFailed')],
     ['WARNING_REPEATS n2', warning('connectionRejected')],
     ['LINK_BROKEN n3', { ...warning('connectionRejected'), ...n3Missing(lost) }],
+    ['PEER_REFUSED n3', { links: { n3: { problem: 'a setting differs' } } }],
     ['NODE_WAITS n2', waitingFor(200_000)],
     ['NO_FAULT_TOLERANCE n1', withVoters(['n1'])],
     ['NO_FAULT_TOLERANCE n1 n2', withVoters(['n1', 'n2'])],
@@ -442,6 +443,7 @@ describe('findings', () => {
 describe('a missing leader', () => {
   const lastedMs = { measuring: 600_000, noLeader: 9_000 };
   const engine = { n1: leaderless, n2: leaderless, n3: leaderless };
+  const empty = { transport: { admission: { admitted: false } } };
 
   it.each<[string, Situation]>([
     ['NO_LEADER', { signals: { n1: { lastedMs } } }],
@@ -449,6 +451,11 @@ describe('a missing leader', () => {
     ['DISK_SLOW, DISK_SLOW', { signals: { n1: { lastedMs, ...slowDisk }, n2: slowDisk } }],
     ['NODE_DOWN, NODE_DOWN, NO_QUORUM', { missing: ['n2', 'n3'], links: { '>': closed } }],
     ['PEER_REFUSED', { observer: 'n1', missing: ['n2', 'n3'], links: { '>': refused('UNAUTHENTICATED') } }],
+    [
+      'NODE_DOWN, NODE_WAITS',
+      { ...n3Missing(closed), signals: { n1: { lastedMs } }, status: { n1: empty, n2: empty } },
+    ],
+    ['NODE_WAITS', { missing: ['n2', 'n3'], links: { '>': { silentMs: 9_000 } }, status: { n1: empty } }],
   ])('is a finding only if no other one explains it: %s', (expected, situation) => {
     const { verdict, findings } = explain({ ...situation, engine });
     expect(findings.map(({ code }) => code).join(', ')).toBe(expected);

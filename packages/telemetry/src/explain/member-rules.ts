@@ -69,7 +69,7 @@ export function otherEpoch(view: ClusterView): Symptom | undefined {
   const [us, them] = [formatList(own), formatList(others)];
   const { replace } = adviceFor(view);
   const remedy = (ids: readonly NodeId[]) =>
-    `stop ${formatList(ids)}. A restore or recovery creates a new cluster, and does not repair a member. Put its earlier directory back, or ${replace(ids[0] ?? 'ID')}`;
+    `stop ${formatList(ids)}. Then put its earlier directory back, or ${replace(ids[0] ?? 'ID')}`;
   return {
     code: 'OTHER_EPOCH',
     severity: others.some((id) => view.members.includes(id)) ? 'critical' : 'warning',

@@ -5,6 +5,7 @@ import { adviceFor } from './advice.js';
 import {
   type ClusterView,
   carries,
+  isUnadmitted,
   lagOf,
   type Note,
   type Observed,
@@ -66,6 +67,15 @@ export function leaderFault(view: ClusterView, causes: readonly Symptom[]): Symp
       fact: String(replica?.explanation ?? reason),
     })),
   } as const;
+  const [first] = reports;
+  if (first !== undefined && reports.every(isUnadmitted))
+    return {
+      ...common,
+      code: 'NODE_WAITS',
+      nodes: reports.map(({ id }) => id),
+      cause: `No cluster has been founded or joined yet. ${first.reason}.`,
+      next: 'Start all listed nodes, with the same list of peers, and remove the causes that are named here.',
+    };
   const needs = `an election needs ${quorum} of ${voters.length} voters`;
   // Voters that refuse each other are running, so nothing has to be brought back or recovered.
   if (most < quorum && causes.some(({ code }) => refusals.test(code))) return undefined;

@@ -151,6 +151,7 @@ export class NodeSignals {
     return {
       peers: [...this.#links.values()].map((link) => ({
         ...link.document(),
+        problem: this.#node.problemWith(link.peer.id),
         ...(!withClients && { lastReport: undefined }),
       })),
       waits,

@@ -1,0 +1,42 @@
+/** What the diagnosis of real nodes says. The rules are tested in `@synod/telemetry`. */
+import { once } from 'node:events';
+import { rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { afterAll, it } from 'vitest';
+import { embed } from '../src/index.js';
+import { Site } from './real-nodes.js';
+
+afterAll(cleanUp);
+
+const patience = { timeout: 60_000, interval: 250 };
+
+it.concurrent('reports scheduled backups that keep failing', async ({ expect }) => {
+  const root = await temporaryDirectory('diagnosis');
+  const backupDirectory = join(root, 'backups');
+  const directory = join(root, 'n1');
+  await using store = await embed({ id: 'n1', directory, backupDirectory, backupIntervalMs: 1000 });
+  await rm(backupDirectory, { recursive: true, force: true, maxRetries: 9 });
+  await writeFile(backupDirectory, '');
+  await expect
+    .poll(async () => (await store.explain()).findings, patience)
+    .toContainEqual(
+      expect.objectContaining({
+        code: 'WARNING_REPEATS',
+        cause: expect.stringContaining('backup has failed'),
+      }),
+    );
+});
+
+it.concurrent('says why the peers that must connect to a new node are unreachable', async (test) => {
+  const site = await Site.create('open', 'paxos', test);
+  const peers = site.peers('a');
+  const other = createServer((_, response) => response.writeHead(418).end());
+  await once(other.listen(site.port('a n1'), '127.0.0.1'), 'listening');
+  test.onTestFinished(() => other.close().closeAllConnections());
+  const { node } = await site.start('new', 'n3', { peers });
+  const waiting = async () =>
+    (await node.explain()).findings.find(({ code }) => code === 'NODE_WAITS')?.cause;
+  await test.expect.poll(waiting, patience).toMatch(/n1: .*status 418.*n2: .*ECONNREFUSED/);
+});
