@@ -12,7 +12,7 @@ import type { LogIndex } from '../ids.js';
 /** Messages that wait for one save and all earlier ones. */
 interface HeldMessages<Message> {
   readonly sequence: number;
-  readonly messages: readonly Message[];
+  readonly messages: Message[];
 }
 
 const nothing: readonly never[] = Object.freeze([]);
@@ -157,7 +157,7 @@ export class Outbox<Message extends EngineMessage> {
     const messages = this.dependent;
     if (messages === undefined) return;
     this.dependent = undefined;
-    if (this.lastSave === this.durableSave) for (const message of messages) this.send(message);
+    if (this.lastSave === this.durableSave) this.#release(messages);
     else this.held = withItem(this.held, { sequence: this.lastSave, messages });
   }
 
@@ -167,10 +167,15 @@ export class Outbox<Message extends EngineMessage> {
     let released = 0;
     for (const { sequence, messages } of held) {
       if (sequence > this.durableSave) break;
-      for (const message of messages) this.send(message);
+      this.#release(messages);
       released++;
     }
     this.held = released === held.length ? undefined : held.slice(released);
+  }
+
+  #release(messages: Message[]): void {
+    if (this.ready === undefined) this.ready = unlessEmpty(messages);
+    else for (const message of messages) this.ready.push(message);
   }
 
   #takeReads(appliedIndex: LogIndex): readonly ReadReady[] | undefined {
