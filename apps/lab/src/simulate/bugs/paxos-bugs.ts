@@ -274,11 +274,7 @@ const reads: readonly PlantedBug[] = [
   inPaxos(
     'pause-not-counted',
     'does not count the time in which its process was paused (etcd #20418)',
-    change(
-      'multi-paxos-engine.ts',
-      'countTick(state, missed);',
-      'countTick(state, Math.min(0, missed));',
-    ),
+    change('multi-paxos-engine.ts', 'countTick(state, missed);', 'countTick(state, Math.min(0, missed));'),
   ),
 ];
 

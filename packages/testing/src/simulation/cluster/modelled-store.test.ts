@@ -43,8 +43,8 @@ class ModelledDisk implements StorageDisk {
       random: this.#random,
       coverage: new Coverage(),
       savesInFlightMax: () => 16,
-    restartLater: () => undefined,
-    meanSyncUs: () => 100,
+      restartLater: () => undefined,
+      meanSyncUs: () => 100,
       later: (_delayUs, run, otherwise) => {
         const starts = this.#starts;
         setImmediate(() => (starts === this.#starts ? run() : otherwise?.()));
