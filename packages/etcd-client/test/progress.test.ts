@@ -467,6 +467,22 @@ test('rare locks take three writes each', async () => {
   expect(await lockRepeatedly(one, clientOf(one.channel).client, 5, 3000)).toEqual([5, 5, 5]);
 });
 
+test('a lease is revoked at the release if the request for its key was sent twice', async () => {
+  const one = member('one');
+  let failures = 0;
+  const start: Channel['start'] = (request, receiver) => {
+    if (failures === 0) return one.channel.start(request, receiver);
+    failures--;
+    queueMicrotask(() => receiver.onEnd(new RpcError(status.unavailable, 'may still arrive')));
+    return { resume() {}, cancel() {} };
+  };
+  const { client } = clientOf({ ...one.channel, start });
+  expect(await lockRepeatedly(one, client, 2, 1)).toEqual([2, 3, 1]);
+  failures = 1;
+  await Promise.all([client.withLock('job', () => {}), pass(100)]);
+  expect(['LeaseGrant', 'Txn', 'LeaseRevoke'].map(one.count)).toEqual([2, 4, 2]);
+});
+
 test('a lock takes no spare lease with another TTL, or one whose renewal is due', async () => {
   const one = member('one');
   const { client } = clientOf(one.channel);
