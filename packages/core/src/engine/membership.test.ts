@@ -58,6 +58,18 @@ describe('a membership', () => {
     );
   });
 
+  it('keeps the listed voters, with and without the ordinals of removed members', () => {
+    const first = { ...createMembership(['n1', 'n2']), listedVoters: ['n1', 'n2'] };
+    const next = nextMembership(first, first.members.slice(0, 1));
+    expect(next).toMatchObject({ ordinalMax: 2, listedVoters: ['n1', 'n2'] });
+    for (const membership of [first, next])
+      expect(readMembership(new ByteReader(encode(membership)))).toEqual(membership);
+    expect(sameMembership(first, { ...first, listedVoters: ['n1'] })).toBe(false);
+    expect(() => checkMembership({ ...first, listedVoters: ['n1', 'n1'] })).toThrow(
+      /listed voter n1 occurs twice/,
+    );
+  });
+
   it('keeps addresses, and does not reuse the ordinals of removed members', () => {
     const first = createMembership(['n1', 'n2', 'n3']);
     const [n1, n2] = first.members;

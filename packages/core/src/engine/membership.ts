@@ -33,6 +33,11 @@ export interface Membership {
   readonly outgoingVoters: readonly NodeId[];
   /** Greatest ordinal that a removed member had: see {@link nextOrdinal}. Must be copied to the next membership. */
   readonly ordinalMax?: number;
+  /**
+   * The configured list of voters that took effect last, for a host that changes the voters by configuration. Engines
+   * store it and do not read it. Must be copied to the next membership.
+   */
+  readonly listedVoters?: readonly NodeId[];
 }
 
 /** Maximum number of characters of a {@link Member.address}. */
@@ -40,6 +45,9 @@ const memberAddressLengthMax = 1_000;
 
 /** Maximum number of members of a group. */
 export const membersMax = 1023;
+
+/** Added to the encoded `ordinalMax` if `listedVoters` follow. It is greater than every ordinal. */
+const hasListedVoters = membersMax + 1;
 
 /**
  * Creates the membership of a new group: all voters, numbered in the given order.
@@ -82,7 +90,8 @@ export function nextOrdinal(membership: Membership): number {
 }
 
 /**
- * Creates the next membership of a group. It keeps track of the ordinals used so far, so that none is reused.
+ * Creates the next membership of a group. It keeps track of the ordinals used so far, so that none is reused, and
+ * keeps `listedVoters`.
  *
  * @param members - The new members, in any order.
  * @throws {@link InvalidArgumentError} when they break a rule of {@link checkMembership}.
@@ -99,6 +108,7 @@ export function nextMembership(present: Membership, members: readonly Member[]):
   const next = {
     members: [...members].sort((left, right) => left.ordinal - right.ordinal),
     outgoingVoters: [],
+    ...(present.listedVoters && { listedVoters: present.listedVoters }),
   };
   const ordinalMax = greatestOrdinal(present);
   return checkMembership(greatestOrdinal(next) >= ordinalMax ? next : { ...next, ordinalMax });
@@ -114,6 +124,7 @@ export function sameMembership(left: Membership, right: Membership): boolean {
     left.members.length === right.members.length &&
     left.outgoingVoters.length === right.outgoingVoters.length &&
     left.ordinalMax === right.ordinalMax &&
+    left.listedVoters?.join() === right.listedVoters?.join() &&
     left.outgoingVoters.every((id, position) => id === right.outgoingVoters[position]) &&
     left.members.every((member, position) => {
       const other = right.members[position];
@@ -135,7 +146,7 @@ export function sameMembership(left: Membership, right: Membership): boolean {
  * ascending, an address is too long, or there are too many members.
  */
 export function checkMembership(membership: Membership): Membership {
-  const { members, outgoingVoters, ordinalMax } = parseObject(membership, 'membership');
+  const { members, outgoingVoters, ordinalMax, listedVoters = [] } = parseObject(membership, 'membership');
   parseArray(members, 'members of the membership');
   parseArray(outgoingVoters, 'outgoingVoters of the membership');
   if (ordinalMax !== undefined) parseInteger(ordinalMax, 'ordinalMax', 1, membersMax);
@@ -149,6 +160,8 @@ export function checkMembership(membership: Membership): Membership {
     'member',
   );
   checkIds(outgoingVoters, 'outgoing voter');
+  checkIds(parseArray(listedVoters, 'listedVoters of the membership'), 'listed voter');
+  parseInteger(listedVoters.length, 'the number of listed voters', 0, membersMax);
   let previous = 0;
   for (const { id, ordinal, role, address = '' } of members) {
     if (role !== 'voter' && role !== 'learner')
@@ -187,13 +200,14 @@ function checkIds(ids: readonly NodeId[], what: string): void {
 export function writeMembership(writer: ByteWriter, membership: Membership): void {
   parseObject(writer, 'writer');
   parseObject(membership, 'membership');
-  const { members, ordinalMax } = membership;
-  const isExtended = ordinalMax !== undefined || members.some(({ address }) => address !== undefined);
-  // A membership is never empty, so a member count of 0 can mark the extended format, which has addresses and
-  // `ordinalMax`.
+  const { members, ordinalMax, listedVoters } = membership;
+  const isExtended =
+    (ordinalMax ?? listedVoters) !== undefined || members.some(({ address }) => address !== undefined);
+  // A membership is never empty, so a member count of 0 can mark the extended format, which has addresses,
+  // `ordinalMax` and `listedVoters`.
   if (isExtended) {
     writer.varint(0);
-    writer.varint(ordinalMax ?? 0);
+    writer.varint((ordinalMax ?? 0) + (listedVoters === undefined ? 0 : hasListedVoters));
   }
   writer.varint(members.length);
   for (const member of members) {
@@ -202,8 +216,13 @@ export function writeMembership(writer: ByteWriter, membership: Membership): voi
     writer.boolean(member.role === 'voter');
     if (isExtended) writer.string(member.address ?? '');
   }
-  writer.varint(membership.outgoingVoters.length);
-  for (const id of membership.outgoingVoters) writer.string(id);
+  writeIds(writer, membership.outgoingVoters);
+  if (listedVoters !== undefined) writeIds(writer, listedVoters);
+}
+
+function writeIds(writer: ByteWriter, ids: readonly NodeId[]): void {
+  writer.varint(ids.length);
+  for (const id of ids) writer.string(id);
 }
 
 /**
@@ -216,7 +235,9 @@ export function readMembership(reader: ByteReader): Membership {
   const members: Member[] = [];
   let count = reader.count(membersMax, 'members');
   const isExtended = count === 0;
-  const ordinalMax = isExtended ? reader.varint() : 0;
+  const extension = isExtended ? reader.varint() : 0;
+  const isListed = extension >= hasListedVoters;
+  const ordinalMax = isListed ? extension - hasListedVoters : extension;
   if (isExtended) count = reader.count(membersMax, 'members');
   for (let position = 0; position < count; position++) {
     const id = readNodeId(reader);
@@ -225,14 +246,22 @@ export function readMembership(reader: ByteReader): Membership {
     const address = isExtended ? reader.string() : '';
     members.push(address === '' ? { id, ordinal, role } : { id, ordinal, role, address });
   }
-  const outgoingVoters: NodeId[] = [];
-  const outgoing = reader.count(membersMax, 'outgoing voters');
-  for (let position = 0; position < outgoing; position++) outgoingVoters.push(readNodeId(reader));
+  const outgoingVoters = readIds(reader, 'outgoing voters');
+  const listed = isListed ? { listedVoters: readIds(reader, 'listed voters') } : {};
   try {
-    return checkMembership({ members, outgoingVoters, ...(ordinalMax === 0 ? {} : { ordinalMax }) });
+    return checkMembership({
+      members,
+      outgoingVoters,
+      ...(ordinalMax === 0 ? {} : { ordinalMax }),
+      ...listed,
+    });
   } catch (error) {
     throw new DecodeError(error instanceof Error ? error.message : 'malformed membership');
   }
+}
+
+function readIds(reader: ByteReader, what: string): readonly NodeId[] {
+  return Array.from({ length: reader.count(membersMax, what) }, () => readNodeId(reader));
 }
 
 /**
