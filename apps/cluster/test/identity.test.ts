@@ -1,4 +1,4 @@
-/** Tests that real nodes refuse to start with wrong peers, cluster name, engine or directory, and say what to do. */
+/** Tests that real nodes refuse to start with a wrong cluster name, engine or directory, and say what to do. */
 
 import { once } from 'node:events';
 import * as fs from 'node:fs/promises';
@@ -80,13 +80,10 @@ async function refused(program: Program): Promise<string> {
 describe.each(['raft', 'paxos'])('a node of %s', (engine) => {
   const other = engine === 'raft' ? 'paxos' : 'raft';
 
-  it('refuses a directory that belongs to another node, cluster or engine, or was created with other peers', async () => {
+  it('refuses a directory that belongs to another node, cluster or engine', async () => {
     const urls = await Promise.all(ids.map((id) => urlOf(start(id, engine))));
     await put(urls, 'before');
     await stop('n3');
-    expect(await refused(start('n3', engine, { peers: ['n3'] }))).toMatch(
-      /--peers contains n3, but .* created with n1, n2, n3: .*"synod member add ID=URL"/,
-    );
     expect(await refused(start('n3', engine, { cluster: 'stock' }))).toMatch(/use --cluster orders/);
     expect(await refused(start('n3', other))).toMatch(new RegExp(`use --engine ${engine}`));
     await stop('n2');
@@ -102,9 +99,11 @@ describe.each(['raft', 'paxos'])('a node of %s', (engine) => {
         await stop(id);
       }),
     );
-    for (const stderr of await Promise.all(ids.map((id) => refused(start(id, engine)))))
-      expect(stderr).toMatch(/--join/);
     const url = await urlOf(start('n1', engine, { peers: ['n1'] }));
+    for (const id of ['n2', 'n3'])
+      expect(await refused(start(id, engine))).toMatch(
+        /lists n1 in its peers, but they were founded as separate clusters/,
+      );
     await put([url], 'again');
     const listen = ['--listen', `127.0.0.1:${ports[1]}`, '--client-listen', `127.0.0.1:${ports[2]}`];
     const joining = new Program([
@@ -121,6 +120,31 @@ describe.each(['raft', 'paxos'])('a node of %s', (engine) => {
       /founded with n2, but .* founded with n1: join with an empty directory/,
     );
     expect(await (await fetch(`${url}/v1/members`)).json()).toMatchObject({ members: [{ id: 'n1' }] });
+  });
+});
+
+describe('a list of peers', () => {
+  it('grows one node to three, and shrinks them to one', async () => {
+    await put([await urlOf(start('n1', 'raft', { peers: ['n1'] }))], 'before');
+    const deploy = async (id: string, peers: readonly string[]) => {
+      await stop(id);
+      return await urlOf(start(id, 'raft', { peers }));
+    };
+    const reaches = (url: string, wantedVoters: object) =>
+      expect
+        .poll(async () => await (await fetch(`${url}/v1/status`)).json(), { timeout: 30_000 })
+        .toMatchObject({ wantedVoters });
+    const second = await deploy('n2', ids);
+    await reaches(second, { state: 'waiting', waitsFor: ['n1', 'n3'] });
+    await deploy('n3', ids);
+    await reaches(await deploy('n1', ids), { state: 'done' });
+    // A node that is not listed keeps its saved address, and counts towards the majority that the list needs.
+    await deploy('n2', ['n1']);
+    const url = await deploy('n1', ['n1']);
+    await reaches(url, { voters: ['n1'], state: 'done' });
+    await Promise.all([stop('n2'), stop('n3')]);
+    await put([url], 'after');
+    expect(await (await fetch(`${url}/v1/kv/before`)).text()).toContain('value');
   });
 });
 

@@ -40,7 +40,6 @@ export {
   NotReadyError,
   OutcomeUnknownError,
   OverloadedError,
-  PeersMismatchError,
   ReplicaFailedError,
   StateDivergedError,
   TimedOutError,
@@ -52,6 +51,7 @@ export {
   type JoinRequest,
   type MemberList,
   type MemberRequest,
+  type NodeDescription,
   type Probe,
   parseMemberRequest,
   type RequestSender,
@@ -67,6 +67,7 @@ export type {
 export { memoryPlatform } from './contracts/platform.js';
 export type { AdmissionStatus } from './identity/admission.js';
 export type { PeerMismatch } from './identity/peer-identities.js';
+export type { WantedVotersStatus } from './identity/wanted-voters.js';
 export type { MemberOptions, MemberService } from './members/member-service.js';
 export type { NodeOptions, NodeTiming, NodeTuning } from './node-options.js';
 export { openNode } from './open-node.js';

@@ -8,8 +8,8 @@ import type {
   NodeId,
   StateMachine,
 } from '@synod/core';
-import { InvalidArgumentError } from '@synod/core';
-import { parseInteger, parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
+import { createMembership, InvalidArgumentError } from '@synod/core';
+import { parseArray, parseInteger, parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
 import type { PeerCalls } from './calls/peer-calls.js';
 import { type KnownMembers, type NodeUrls, parseAddress } from './contracts/addresses.js';
 import type { BackupHooks } from './contracts/backup-hooks.js';
@@ -48,10 +48,20 @@ export interface NodeOptions<Result> extends SettingOptions<NodeSettings> {
   /** Storage, transport and clock. */
   readonly platform: Platform;
   /**
-   * The founding members. At later starts of a founder, the list must have the founding or the current members: it
-   * cannot change them. Default: this node alone at the first start, unless it has `join`.
+   * The founding members, for a cluster whose members are changed only by calls. The list must stay the same at later
+   * starts. Default: this node alone at the first start, unless it has `join` or `wantedVoters`.
    */
   readonly founders?: readonly NodeId[] | undefined;
+  /**
+   * The voters that the cluster should have: the ids in an application's `peers`. Each other node needs an entry in
+   * `addresses`. It cannot be combined with `founders`.
+   *
+   * 1. An empty node founds a cluster only if all listed nodes are empty and have the same list. It joins an existing one
+   *    as a learner if a member lists it, or if it lists a majority of the voters.
+   * 2. The leader makes a list the voters when all its nodes and a majority of the current voters state it.
+   * 3. A list takes effect once, so it does not undo later calls of `members`.
+   */
+  readonly wantedVoters?: readonly NodeId[] | undefined;
   /**
    * Address of any member, or a function that finds one. At its first start, this node is added there as a learner. At
    * later starts it is only a hint: the node asks there for the members' addresses while it has no leader. With `join`,
@@ -78,7 +88,7 @@ export interface NodeOptions<Result> extends SettingOptions<NodeSettings> {
   readonly evaluate?:
     | ((command: Uint8Array, freesSpace: boolean) => Promise<{ readonly index: LogIndex }>)
     | undefined;
-  /** Wraps the engine to observe it, for recordings and traces. Called once. */
+  /** Wraps the engine to observe it, for recordings and traces. Called once, when the node knows its cluster. */
   readonly wrapEngine?:
     | (<Message extends EngineMessage>(
         engine: ConsensusEngine<Message>,
@@ -104,6 +114,7 @@ const optionNames: readonly (keyof NodeOptions<unknown>)[] = [
   'machine',
   'platform',
   'founders',
+  'wantedVoters',
   'join',
   'addresses',
   'initialMembers',
@@ -126,11 +137,26 @@ export function parseNodeOptions<Result>(options: NodeOptions<Result>): TimedSet
     const { peer } = parseKnown(urls, `addresses.${node}`, ['peer', 'client']);
     if (peer !== undefined) parseAddress(peer, `the address of ${node}`);
   }
+  checkWantedVoters(options);
   if (tuning !== undefined) parseInteger(tuning.timing.tickMs, 'tuning.timing.tickMs', 1, 60_000);
   if (join !== undefined && typeof join !== 'function') parseAddress(join, 'join');
   if (settings.backupDirectory !== undefined && options.platform.backups === undefined)
     throw new InvalidArgumentError('backupDirectory is set, but this node has no files: leave it out');
   return { ...settings, timing: tuning?.timing ?? timingOf(settings) };
+}
+
+function checkWantedVoters({ id, wantedVoters, founders, addresses, platform }: NodeOptions<unknown>): void {
+  if (wantedVoters === undefined) return;
+  if (founders !== undefined)
+    throw new InvalidArgumentError('founders and wantedVoters are both set: use one of them');
+  if (platform.network === undefined)
+    throw new InvalidArgumentError('wantedVoters needs a platform with addresses: use founders instead');
+  createMembership(parseArray(wantedVoters, 'wantedVoters'));
+  const unknown = wantedVoters.find((voter) => voter !== id && addresses?.[voter]?.peer === undefined);
+  if (unknown !== undefined)
+    throw new InvalidArgumentError(
+      `${unknown} is listed without an address: give it one, such as ws://10.0.0.2:7000`,
+    );
 }
 
 /** Returns the ticks for an election timeout and a heartbeat interval. A tick is half a heartbeat, and at most 50 ms. */

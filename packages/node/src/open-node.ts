@@ -1,18 +1,21 @@
 /** Assembles a node. This is the only shipped code that puts engine, log and transport together. */
-import { type Epoch, FingerprintBuilder, type NodeId, votersOf } from '@synod/core';
+import { type Epoch, type NodeId, votersOf } from '@synod/core';
 import { onAbort, parseArray, parseFunction, parseFunctions, parseObject } from '@synod/core/toolkit';
 import type { CallOptions } from './calls/call-table.js';
 import { PeerCalls } from './calls/peer-calls.js';
 import { ClusterNode } from './cluster-node.js';
+import { NotReadyError } from './contracts/errors.js';
 import { EventStream } from './contracts/events.js';
 import { closePlatform } from './contracts/platform.js';
 import { AddressBook } from './identity/address-book.js';
 import { foundedEpoch, recoveriesOf } from './identity/epoch.js';
-import { listOf } from './identity/stored-identity.js';
+import { fingerprintOf, listOf } from './identity/stored-identity.js';
+import { ClusterSearch } from './joining/cluster-search.js';
 import { answerJoin, checkSameCluster, joinCluster, recordOwnAddress } from './joining/joining.js';
 import { Probes } from './joining/probes.js';
 import { NodeLoop } from './loop/node-loop.js';
 import { recoverNode } from './loop/recovery.js';
+import { VoterChanges } from './members/voter-changes.js';
 import { type NodeOptions, parseNodeOptions, type TimedSettings } from './node-options.js';
 import { loadEngine } from './settings/engines.js';
 import { PeerProblems } from './status/waiting-report.js';
@@ -24,7 +27,7 @@ import { typedSystemError } from './tasks/system-errors.js';
  * soon as enough peers have connected; {@link ClusterNode.ready} tells when.
  *
  * @param limits - Time limit and signal of the start. Default: none. A start that exceeds them closes the platform.
- * @throws InvalidArgumentError when an option is wrong; IdentityMismatchError or PeersMismatchError when the
+ * @throws InvalidArgumentError when an option is wrong; IdentityMismatchError when the
  * storage belongs to another node or cluster; the errors of the transport's start; and a SynodError with the code
  * `JOIN_FAILED` when the address in `join` does not answer a new node within 15 seconds. The platform is closed in all these cases.
  *
@@ -72,7 +75,7 @@ async function start<Result>(options: NodeOptions<Result>, settings: TimedSettin
     const addresses = new AddressBook(options, settings.engine);
     const { founders, epoch, hasJoined } = await findFounders(options, settings, addresses, signal);
     signal.throwIfAborted();
-    const peers = new PeerCalls(platform, new FingerprintBuilder().text(listOf(founders)).digest());
+    const peers = new PeerCalls(platform, fingerprintOf(founders));
     const loop = new NodeLoop(
       platform,
       events,
@@ -86,12 +89,16 @@ async function start<Result>(options: NodeOptions<Result>, settings: TimedSettin
     node.ended.addEventListener('abort', () => platform.certificates?.close());
     onAbort(signal, () => loop.stop());
     await loop.open();
-    answerRequests(node, loop, addresses, problems, options);
+    const enterCluster = loop.enterCluster.bind(loop);
+    const search = new ClusterSearch(node, { ...loop.parts, enterCluster }, addresses);
+    answerRequests(node, loop, addresses, problems, search, options);
+    new VoterChanges(node, loop.parts).start();
     // Before the join, because a start that fails must not have changed the cluster.
     if (settings.backupDirectory !== undefined)
       await platform.backups?.start(node, settings.backupDirectory).catch((error: unknown) => {
         throw typedSystemError(error, 'backupDirectory');
       });
+    await search.start();
     // A voter has joined long ago, even if its saved members were lost.
     const isVoter =
       platform.storage.incarnations.admitted &&
@@ -101,7 +108,7 @@ async function start<Result>(options: NodeOptions<Result>, settings: TimedSettin
     if (options.join !== undefined) followMove(node, loop, addresses);
     // Nothing is saved earlier, so that a start with wrong options leaves no trace.
     node.admitted.then(
-      () => addresses.startSaving(founders),
+      () => addresses.startSaving(loop.parts.incarnations.identity.founders),
       () => undefined,
     );
     signal.throwIfAborted();
@@ -119,6 +126,7 @@ function answerRequests(
   loop: NodeLoop,
   addresses: AddressBook,
   problems: PeerProblems,
+  search: ClusterSearch,
   { join, joinNeedsAdd = false }: Pick<NodeOptions<unknown>, 'join' | 'joinNeedsAdd'>,
 ): void {
   const { id, events, platform } = loop;
@@ -143,9 +151,13 @@ function answerRequests(
     },
     addresses,
   );
-  network.onJoin(async (request) =>
-    request.type === 'probe' ? probes.answer(request) : await answerJoin(node, request, joinNeedsAdd),
-  );
+  network.onJoin(async (request) => {
+    if (request.type === 'probe') return probes.answer(request);
+    if (request.type === 'describe') return search.describe();
+    // Its founders are provisional, so no other node may take them over.
+    if (incarnations.search !== undefined) throw new NotReadyError(incarnations.waitsFor());
+    return await answerJoin(node, request, joinNeedsAdd);
+  });
 }
 
 /** Records the address of a node that may have moved. If its disk is an older copy, makes way for the original. */
@@ -173,8 +185,8 @@ async function findFounders<Result>(
   const { identity } = platform.storage.incarnations;
   const recorded = identity?.founders;
   const saved = platform.network?.savedMembers;
-  if (join === undefined)
-    return { founders: recorded ?? options.founders ?? saved?.founders ?? [id], hasJoined: true };
+  const founding = options.founders ?? recorded ?? options.wantedVoters ?? saved?.founders ?? [id];
+  if (join === undefined) return { founders: founding, hasJoined: true };
   // The recovery refuses the storage of another node or cluster. Such a node must not be added first.
   const { clusterId } = platform.transport;
   if (identity !== undefined && (identity.id !== id || (identity.clusterId ?? clusterId) !== clusterId))

@@ -1,7 +1,6 @@
 /** Tests of starts with a different configuration, and of peers with different founding members. */
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
-import { PeersMismatchError } from '../src/index.js';
 import { add, Counter } from './counter.js';
 import { engineNames } from './engines.js';
 import { ids, Nodes, stop } from './nodes.js';
@@ -33,7 +32,7 @@ describe.each(engineNames)('a storage written by %s', (engine) => {
         code: 'IDENTITY_MISMATCH',
         recorded: 'n1, n2, n3',
       });
-    await expect(nodes.start('n1', { founders: ['n1', 'n1'] })).rejects.toThrow(PeersMismatchError);
+    await expect(nodes.start('n1', { founders: ['n1', 'n1'] })).rejects.toThrow(/founders is n1, n1/);
     const again = await nodes.start('n1', { founders: ['n3', 'n1', 'n2'] });
     await again.node.admitted;
     await stop([again]);

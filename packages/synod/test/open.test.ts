@@ -99,8 +99,12 @@ it('wrong options are refused with an error that names them', async () => {
   await first.close();
   const opened = (options: object) =>
     open({ machine: locks, id: 'n1', directory, ...options }).then((node) => node.close());
-  const peers = { n1: 'ws://127.0.0.1:0', n2: 'ws://127.0.0.1:1' };
-  await expect(opened({ peers })).rejects.toThrow(/peers has the nodes n1, n2, but .* was founded with n1/);
+  const unlisted = {
+    directory: join(directory, 'new'),
+    address: 'ws://127.0.0.1:0',
+    peers: { n2: 'ws://127.0.0.1:1' },
+  };
+  await expect(opened(unlisted)).rejects.toThrow(/n1 belongs to no cluster yet, and its peers are n2/);
   await expect(opened({ engine: 'paxos' })).rejects.toMatchObject({ code: 'IDENTITY_MISMATCH' });
   await expect(opened({ peers: { n2: 'ws://127.0.0.1:1' } })).rejects.toThrow(/peers has no address for n1/);
   await expect(opened({ peers: { n1: 'localhost' } })).rejects.toThrow(/must have the form ws:\/\/host:port/);

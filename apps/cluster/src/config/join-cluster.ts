@@ -1,4 +1,4 @@
-/** Finds the cluster of a node that has an id: the founders in `--peers`, or the running cluster at `--join`. */
+/** Finds the cluster of a node that has an id: the voters in `--peers`, or the running cluster at `--join`. */
 import { type EngineKind, InvalidArgumentError, type NodeId, SynodError } from '@synod/core';
 import { parseNodeId } from '@synod/core/toolkit';
 import { urlOf } from '@synod/etcd-server/internal/http';
@@ -6,7 +6,14 @@ import type { MemberList } from '@synod/node';
 import { describeCluster, readMemberFile } from '@synod/node/system';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import { describeCauses } from '@synod/telemetry/internal';
-import { type HostPort, isWildcard, parseNodeAddresses, parseUrl, type Scheme } from '../addresses.js';
+import {
+  type HostPort,
+  isWildcard,
+  type NodeAddress,
+  parseNodeAddresses,
+  parseUrl,
+  type Scheme,
+} from '../addresses.js';
 import { RestClient } from '../api/rest-client.js';
 
 import type { NodeOptions } from '../node/node-options.js';
@@ -30,9 +37,14 @@ export type NodeMembers = Omit<NodeOptions, keyof NodePorts | 'program' | 'setti
 /**
  * Returns the cluster of a node. With `--join`, this may contact the running cluster.
  *
+ * @param peers - The addresses in `--peers`, and this node's own.
  * @throws SynodError naming the first invalid flag, or when the cluster cannot be reached.
  */
-export async function findCluster({ settings, spell }: Flags, ports: NodePorts): Promise<NodeMembers> {
+export async function findCluster(
+  { settings, spell }: Flags,
+  ports: NodePorts,
+  peers: readonly NodeAddress[],
+): Promise<NodeMembers> {
   const { join, cluster, engine, advertise } = settings;
   const id = parseNodeId(settings.id, spell('id'));
   const scheme = ports.peerSecurity.tls === undefined ? 'ws' : 'wss';
@@ -44,8 +56,8 @@ export async function findCluster({ settings, spell }: Flags, ports: NodePorts):
   if (join === undefined) {
     if (cluster === undefined)
       throw new InvalidArgumentError('--cluster is missing: set it to the same name on all nodes');
-    const peers = parseNodeAddresses(settings.peers ?? '', spell('peers'), scheme);
-    return { id, cluster, engine, peers, clientUrls, founders: peers.map((peer) => peer.id) };
+    const voters = parseNodeAddresses(settings.peers ?? '', spell('peers'), scheme);
+    return { id, cluster, engine, peers, clientUrls, wantedVoters: voters.map((voter) => voter.id) };
   }
   if (settings.peers !== undefined || cluster !== undefined)
     throw new InvalidArgumentError(

@@ -4,7 +4,8 @@ import { type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server/internal';
 import type { ListenAddress } from '@synod/etcd-server/internal/http';
 import type { SettingName } from '@synod/node';
 import { checkEffects, pickSettings } from '@synod/node/internal';
-import { parseHostPort, parseNodeAddresses } from '../addresses.js';
+import { readMemberFile } from '@synod/node/system';
+import { type NodeAddress, parseHostPort, parseNodeAddresses } from '../addresses.js';
 import type { NodeOptions } from '../node/node-options.js';
 import type { Flags } from './flags.js';
 import { findCluster } from './join-cluster.js';
@@ -48,7 +49,8 @@ export async function readNodeOptions(flags: Flags): Promise<NodeOptions> {
   const clients = listenAddresses(flags, 'clientListen');
   const client = clients[0] ?? missing('clientListen', 'the address on which this node accepts clients');
   const data = directoryOf(flags) ?? missing('directory', 'the data directory of this node');
-  const peers = listenAddresses(flags, 'listen', peerAddressesOf(flags));
+  const listed = await readPeers(flags, data);
+  const peers = listenAddresses(flags, 'listen', peerAddressesOf(flags, listed));
   const peer = peers[0] ?? missing('listen', 'the address on which this node accepts peer connections');
   const http = listenAddresses(flags, 'listenClientHttpUrls');
   const metrics = listenAddresses(flags, 'listenMetricsUrls');
@@ -58,7 +60,9 @@ export async function readNodeOptions(flags: Flags): Promise<NodeOptions> {
   flags.notes.push(...checkEffects({ ...Object.fromEntries(given), clientListen: client }, flags));
   for (const url of settings.advertiseClientUrls) parseEtcdUrl(url, spell('advertiseClientUrls'));
   const ports = { data, client, peer, clientSecurity, peerSecurity };
-  const { engine, ...members } = await (id === undefined ? findEtcdCluster : findCluster)(flags, ports);
+  const { engine, ...members } = await (id === undefined
+    ? findEtcdCluster(flags, ports)
+    : findCluster(flags, ports, listed));
   if (flags.isGiven('engine') && engine !== settings.engine)
     flags.notes.push(`${spell('engine')} has no effect: the cluster was created with ${engine}`);
   const advertised = settings.advertiseClientUrls.filter((url) => url.startsWith('http'));
@@ -74,17 +78,30 @@ export async function readNodeOptions(flags: Flags): Promise<NodeOptions> {
   };
 }
 
-/** Returns the setting `listen`, or else this node's address in the setting `peers`. */
-function peerAddressesOf(flags: Flags): readonly string[] {
+/** Returns the addresses in the setting `peers`. A node that is to be removed is not listed, and keeps its saved address. */
+async function readPeers(
+  { settings: { id, peers }, spell }: Flags,
+  data: string,
+): Promise<readonly NodeAddress[]> {
+  if (id === undefined || peers === undefined) return [];
+  const listed = parseNodeAddresses(peers, spell('peers'), 'ws', 'wss');
+  if (listed.some((peer) => peer.id === id)) return listed;
+  const saved = await readMemberFile(data);
+  const url = saved?.members.find((member) => member.id === id)?.address;
+  if (url === undefined)
+    throw new InvalidArgumentError(`--peers does not contain ${id}: list all nodes, including this one`);
+  return [...listed, { id, url }];
+}
+
+/** Returns the setting `listen`, or else this node's address among the peers. */
+function peerAddressesOf(flags: Flags, listed: readonly NodeAddress[]): readonly string[] {
   const { id, peers, join, listen } = flags.settings;
   if (id !== undefined && peers === undefined && join === undefined)
     throw new InvalidArgumentError(
       '--peers is missing: use --cluster and --peers, or --join URL to join a running cluster',
     );
-  if (peers === undefined) return listen;
-  const own = parseNodeAddresses(peers, flags.spell('peers'), 'ws', 'wss').find((peer) => peer.id === id);
-  if (own === undefined)
-    throw new InvalidArgumentError(`--peers does not contain ${id}: list all nodes, including this one`);
+  const own = listed.find((peer) => peer.id === id);
+  if (own === undefined) return listen;
   const { hostname, port } = new URL(own.url);
   return flags.isGiven('listen') ? listen : [`${hostname}:${port}`];
 }

@@ -292,7 +292,9 @@ function statusOf({ id }: KnownNode, response: NodeResponse): NodeStatusDocument
   return status.id === id || status.memberId === id ? status : `${status.id} responds at its address`;
 }
 
-/** Returns `undefined` for a node that is still opening its storage. */
+/** Returns `undefined` for a node that is still opening its storage, or has not found its cluster yet. */
 function clusterOf({ cluster, founders, engine }: NodeStatusDocument): string | undefined {
-  return engine === undefined ? undefined : `cluster ${cluster} founded by ${String(founders)}`;
+  return engine === undefined || founders?.length === 0
+    ? undefined
+    : `cluster ${cluster} founded by ${String(founders)}`;
 }

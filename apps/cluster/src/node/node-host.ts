@@ -64,10 +64,11 @@ export async function startNode(
   try {
     await host.port?.listen();
     const platform = await openPlatform(options, host, observer);
-    const { founders, join, joinNeedsAdd, peer, peerSecurity } = options;
+    const { founders, wantedVoters, join, joinNeedsAdd, peer, peerSecurity } = options;
     await host.open({
       platform,
       founders,
+      wantedVoters,
       join,
       joinNeedsAdd,
       initialMembers,

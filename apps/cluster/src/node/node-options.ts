@@ -9,7 +9,7 @@ import type { PeerSecurity } from '../security/security-options.js';
 
 /** Options of a node. */
 export interface NodeOptions
-  extends Pick<HostedNode, 'founders' | 'join' | 'joinNeedsAdd' | 'initialMembers'> {
+  extends Pick<HostedNode, 'founders' | 'wantedVoters' | 'join' | 'joinNeedsAdd' | 'initialMembers'> {
   /** The command that runs the node. It selects the flags that messages name, and whether metrics have etcd's names. */
   readonly program: 'node' | 'etcd';
   readonly id: NodeId;

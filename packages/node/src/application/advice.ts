@@ -1,7 +1,7 @@
 /** Rewrites the errors of a node so that their advice names settings as the caller spells them. */
 import { isSynodError, type NodeId, SynodError } from '@synod/core';
 import { TransportListenError } from '@synod/transport-ws';
-import { IdentityMismatchError, PeersMismatchError } from '../contracts/errors.js';
+import { IdentityMismatchError } from '../contracts/errors.js';
 import type { Program } from '../settings/setting.js';
 import { type SettingName, spellSetting } from '../settings/settings.js';
 import { UnprotectedNodeError, UnusableDirectoryError } from '../system/system-platform.js';
@@ -37,13 +37,6 @@ function adviceOn(error: SynodError, caller: NodeCaller): string | undefined {
   const spell = (name: SettingName) => spellSetting(name, program);
   const isLibrary = program === 'library';
   if (error instanceof IdentityMismatchError) return adviceOnIdentity(error, directory, program);
-  if (error instanceof PeersMismatchError && !isLibrary)
-    return (
-      `${spell('peers')} contains ${error.given}, but the cluster of ${directory} was created with ${error.recorded}: members are stored in the log, and ` +
-      `${spell('peers')} cannot change them. Set ${spell('peers')} to these nodes, then use "synod member add ID=URL" or "synod member ` +
-      'remove ID". To combine nodes that were created as separate clusters, keep the directory of one of them, and start the ' +
-      `others with empty directories and ${spell('join')} URL`
-    );
   if (error instanceof UnprotectedNodeError && !isLibrary)
     return (
       `other machines can reach the peer port at ${error.host}, so anyone could join the cluster, read all data and remove all ` +

@@ -19,9 +19,15 @@ export interface ApplicationOptions extends PeerCredentials, SettingOptions<Node
   /** Directory for the data of this node. It is created if it does not exist. */
   readonly directory: string;
   /**
-   * Addresses of the founding members of the cluster, including this node, such as `{ n1: 'ws://10.0.0.1:7000' }`. All
-   * of them must be running at the first start. After that, a majority is enough. Default: this node alone. Not needed
-   * with `join`.
+   * The voters that the cluster should have, with their addresses, such as `{ n1: 'ws://10.0.0.1:7000' }`. Give all nodes
+   * the same list.
+   *
+   * - A node with an empty directory must be in the list. It joins the cluster of the listed nodes, and founds one only
+   *   if all of them run and are empty.
+   * - To grow or shrink, deploy another list. It takes effect once, when all its nodes and a majority of the current
+   *   voters run with it. `status()` says whom it waits for.
+   *
+   * Default: the voters stay as they are, and an empty node without `join` founds a cluster alone.
    */
   readonly peers?: Readonly<Record<NodeId, string>>;
   /**
@@ -120,7 +126,7 @@ export async function prepareApplicationNode(
     id,
     platform,
     join,
-    founders: peers === undefined ? undefined : addresses.map(([each]) => each),
+    wantedVoters: peers && Object.keys(peers),
     addresses: { ...Object.fromEntries(addresses.map(([each, peer]) => [each, { peer }])), [id]: ownUrls },
     onEvent: (event) => {
       warnAbout(event);

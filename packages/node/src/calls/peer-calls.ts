@@ -68,7 +68,7 @@ export const stoppedCodes: readonly string[] = ['CLOSED', 'REPLICA_FAILED', 'STA
 export class PeerCalls {
   readonly #platform: Platform;
   /** Identifies the founding members. Nodes that differ in them are not in one cluster. */
-  readonly #cluster: number;
+  #cluster = 0;
   /** Identifies this start of the node, so that a late answer to a call from before a restart is ignored. */
   readonly #start: number;
   readonly #handlers = new Map<string, PeerCallHandler>();
@@ -85,8 +85,13 @@ export class PeerCalls {
   /** @internal */
   constructor(platform: Platform, cluster: Fingerprint) {
     this.#platform = platform;
-    this.#cluster = Number.parseInt(cluster.slice(0, 8), 16);
     this.#start = platform.random.uint48();
+    this.setCluster(cluster);
+  }
+
+  /** @internal */
+  setCluster(cluster: Fingerprint): void {
+    this.#cluster = Number.parseInt(cluster.slice(0, 8), 16);
   }
 
   /**

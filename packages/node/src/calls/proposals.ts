@@ -307,5 +307,6 @@ function unknownEnd(error: SynodError): SynodError {
 /** Returns a deep copy, so that a caller cannot change the cluster by modifying a membership that it passed or received. */
 export function copyMembership(membership: Membership): Membership {
   const members = membership.members.map((member) => ({ ...member }));
-  return { ...membership, members, outgoingVoters: [...membership.outgoingVoters] };
+  const listed = membership.listedVoters && { listedVoters: [...membership.listedVoters] };
+  return { ...membership, members, outgoingVoters: [...membership.outgoingVoters], ...listed };
 }

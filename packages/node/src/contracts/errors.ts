@@ -207,8 +207,7 @@ export type IdentityOption = 'id' | 'founders' | 'clusterId' | 'engine' | 'machi
 
 const identityRemedies: Readonly<Record<IdentityOption, string>> = {
   id: 'use the storage of this node: the storages of two nodes may have been swapped, or one was copied',
-  founders:
-    'use the recorded members, and change them with node.members. To create another cluster, start with an empty storage',
+  founders: 'use the recorded members, and change them with node.members',
   clusterId: 'use the recorded cluster id, or a storage that belongs to the other cluster',
   engine: 'use the recorded engine. A log can only be read by the engine that wrote it',
   'machine.settings':
@@ -240,29 +239,6 @@ export class IdentityMismatchError extends SynodError {
     this.option = option;
     this.recorded = recorded;
     this.given = given;
-  }
-}
-
-/**
- * The configured nodes are neither the founding nor the current members. The operator probably meant to change the
- * members by editing the list. Nothing was changed. Code `IDENTITY_MISMATCH`.
- */
-export class PeersMismatchError extends SynodError {
-  /** The configured nodes, as text. */
-  readonly given: string;
-  /** The founding members, and the current ones if they differ, as text. */
-  readonly recorded: string;
-
-  /** Creates the error from the two lists. */
-  constructor(given: string, recorded: string) {
-    super({
-      code: 'IDENTITY_MISMATCH',
-      message:
-        `peers has the nodes ${given}, but the cluster was founded with ${recorded}: set peers to these nodes, and ` +
-        'change members with node.members. To create another cluster, use an empty directory on each node',
-    });
-    this.given = given;
-    this.recorded = recorded;
   }
 }
 

@@ -110,6 +110,10 @@ export type RuntimeEvent =
   | { readonly type: 'admitted' }
   /** This node had recorded a peer's empty disk, and has now recorded the peer's original disk instead. */
   | { readonly type: 'incarnationCorrected'; readonly peer: NodeId }
+  /** The voters that this node lists have not taken effect yet, and the reason has changed. */
+  | { readonly type: 'wantedVotersWait'; readonly waitsFor: readonly NodeId[]; readonly reason: string }
+  /** The voters that this node lists have taken effect. Nodes that are no longer listed can be stopped. */
+  | { readonly type: 'wantedVotersDone'; readonly voters: readonly NodeId[] }
   /** A peer refused this node. */
   | { readonly type: 'refusedByPeer'; readonly peer: NodeId; readonly refusal: HelloRefusal }
   /** This node refused a peer. */

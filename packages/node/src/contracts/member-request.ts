@@ -45,6 +45,18 @@ export interface MemberList {
   readonly waitsFor?: string;
   /** Only in the answer to a probe at the address in `join`: the node that answered, and those that it is connected to. */
   readonly running?: readonly PeerAddress[];
+  /** The node that answered. Only an answer to `describe` has it. */
+  readonly self?: NodeDescription;
+}
+
+/** What a node says about itself to a node that lists it as a voter. */
+export interface NodeDescription {
+  /** The node. */
+  readonly id: NodeId;
+  /** `empty` if it could still found a cluster, `joining` if it has found one, and `admitted` once it takes part. */
+  readonly state: 'empty' | 'joining' | 'admitted';
+  /** Its wanted voters, unless they have taken effect already. */
+  readonly wants: readonly NodeId[];
 }
 
 /**

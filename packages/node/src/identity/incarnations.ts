@@ -47,10 +47,10 @@ export const lossMarks = ['lost', 'wiped'] as const;
 export class Incarnations {
   /** Until the admission, its epoch is the one that this node has heard of, if any. */
   identity: NodeIdentity;
-  readonly admission: Admission;
+  admission: Admission;
+  /** Set while an empty node does not know whether it founds a cluster or joins one: what it waits for. */
+  search: string | undefined;
   readonly corrections: IncarnationCorrections;
-  /** Whether this node is one of at most two founders. Three admit each other wrongly only if all have lost their disks. */
-  readonly canFoundAlone: boolean;
   readonly #admitted = deferred();
   readonly admitted = this.#admitted.promise;
   /** Why this storage must not be used. Set before the mark is durable, so that nothing is answered meanwhile. */
@@ -64,16 +64,30 @@ export class Incarnations {
   #delayMs: number;
   #isAdmitting = false;
 
-  constructor(deps: Dependencies, identity: NodeIdentity) {
+  /** @param isSearching - Whether the founders in the identity are provisional, until {@link Incarnations.setFounders}. */
+  constructor(deps: Dependencies, identity: NodeIdentity, isSearching: boolean) {
     const { id, founders } = identity;
     const { storage, transport, probedWithinMs } = deps;
     this.#deps = deps;
     this.identity = identity;
     this.admission = new Admission(id, founders, storage.incarnations.admitted);
     this.corrections = new IncarnationCorrections(storage.incarnations, transport);
-    this.canFoundAlone = founders.length < 3 && founders.includes(id);
+    this.search = isSearching ? 'it asks its peers. Start the other nodes' : undefined;
     // Founders on wiped disks cannot tell that their cluster exists and has grown, so its members need time to reach them.
     this.#delayMs = this.canFoundAlone ? probedWithinMs : 0;
+  }
+
+  /** Whether this node is one of at most two founders. Three admit each other wrongly only if all have lost their disks. */
+  get canFoundAlone(): boolean {
+    const { id, founders } = this.identity;
+    return founders.length < 3 && founders.includes(id);
+  }
+
+  /** Ends the search of an empty node for its cluster. */
+  setFounders(founders: readonly NodeId[]): void {
+    this.identity = { ...this.identity, founders };
+    this.admission = new Admission(this.identity.id, founders, false);
+    this.search = undefined;
   }
 
   /** Must be called when the transport has started. */
@@ -97,6 +111,7 @@ export class Incarnations {
   waitsFor(): string {
     const { id } = this.identity;
     const { acceptances, acceptancesNeeded } = this.admission;
+    if (this.search !== undefined) return `${id} is empty and has not found its cluster yet: ${this.search}`;
     if (acceptances >= acceptancesNeeded && this.#delayMs > 0)
       return `${id} founds a new cluster in ${this.#delayMs} ms, unless a member of an existing one reaches it`;
     if (acceptances >= acceptancesNeeded)

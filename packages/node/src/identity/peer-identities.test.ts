@@ -25,18 +25,16 @@ function identities(voters = founders, payloadBytesMax = 1000) {
       check: () => undefined,
     },
     incarnations: {
-      identity: { id: 'n1' },
+      identity: { id: 'n1', founders },
       learnEpoch: () => undefined,
       learnVoters: () => undefined,
       acceptedBy: (peer: string) => matched.push(peer),
     },
     events: { emit: ({ refusal }: { refusal: { reason: string } }) => refused.push(refusal.reason) },
   };
-  const peers = new PeerIdentities(
-    deps as unknown as ConstructorParameters<typeof PeerIdentities>[0],
-    founders,
-    { engine: 'raft' },
-  );
+  const peers = new PeerIdentities(deps as unknown as ConstructorParameters<typeof PeerIdentities>[0], {
+    engine: 'raft',
+  });
   const hello = (processId: number, version = 1, settings = { engine: 'raft' }) => {
     peers.peerDown('n2');
     peers.peerUp('n2');

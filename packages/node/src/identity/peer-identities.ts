@@ -5,7 +5,8 @@
  * other's votes. Both sides make the same comparison, so neither needs to send a refusal. The exception is two processes
  * with the same node id: only their peers can detect this, so the peers notify both processes.
  *
- * An introduction can be lost like any other payload, so a node asks again for missing ones.
+ * An introduction can be lost like any other payload, so a node asks again for missing ones. An empty node that has
+ * not found its cluster yet takes no part in this.
  */
 
 import { type HelloRefusal, InvalidArgumentError, type NodeId, type Transport, votersOf } from '@synod/core';
@@ -66,15 +67,13 @@ class Peer {
 /** The introductions of one node and its peers. */
 export class PeerIdentities {
   readonly #deps: Dependencies;
-  readonly #founders: readonly NodeId[];
   readonly #settings: SharedSettings;
   readonly #peers = new Map<NodeId, Peer>();
   #ticks = 0;
 
   /** @throws InvalidArgumentError when the introduction does not fit into a payload. */
-  constructor(deps: Dependencies, founders: readonly NodeId[], settings: SharedSettings) {
+  constructor(deps: Dependencies, settings: SharedSettings) {
     this.#deps = deps;
-    this.#founders = founders;
     this.#settings = settings;
     const longest = Number.MAX_SAFE_INTEGER;
     const { length } = this.#introduction([], longest, { processId: longest, writes: longest });
@@ -111,6 +110,12 @@ export class PeerIdentities {
     for (const [id, { isUp }] of this.#peers) if (isUp) this.#introduce(id);
   }
 
+  /** Sends the first introduction of a node that has just found its cluster, and asks for those that it has ignored. */
+  exchangeIntroductions(): void {
+    this.introduceAgain();
+    this.#askForMissing();
+  }
+
   /** Processes the loss of a connection. The peer may return with other settings. */
   peerDown(id: NodeId): void {
     const peer = this.#peer(id);
@@ -123,6 +128,10 @@ export class PeerIdentities {
   /** Advances the time by one tick. */
   tick(): void {
     if (++this.#ticks % askTicks !== 0) return;
+    if (this.#deps.incarnations.search === undefined) this.#askForMissing();
+  }
+
+  #askForMissing(): void {
     for (const [id, peer] of this.#peers) if (peer.isUp && !peer.matches) this.#send(id, { type: 'ask' });
   }
 
@@ -134,6 +143,7 @@ export class PeerIdentities {
   /** Processes a message from a peer. */
   receive(from: NodeId, message: IdentityMessage): void {
     const { id, writeCounts, incarnations } = this.#deps;
+    if (incarnations.search !== undefined) return;
     if (message.type === 'introduction') this.#introduced(from, message);
     else if (message.type === 'ask') this.#introduce(from);
     else if (message.type === 'copied') this.#setProblem(from, twoProcesses(id));
@@ -143,7 +153,8 @@ export class PeerIdentities {
   }
 
   #introduce(to: NodeId): void {
-    const { transport, writeCounts } = this.#deps;
+    const { transport, writeCounts, incarnations } = this.#deps;
+    if (incarnations.search !== undefined) return;
     const { members } = this.#deps.driver;
     const seen = writeCounts.of(to);
     const whole = this.#introduction(votersOf(members.membership), members.index, seen);
@@ -154,8 +165,8 @@ export class PeerIdentities {
 
   #introduction(voters: Introduction['voters'], index: number, seen: Introduction['seen']): Uint8Array {
     const { processId, disowned } = this.#deps.writeCounts;
-    const { epoch } = this.#deps.incarnations.identity;
-    const own = { version, processId, disowned, epoch, founders: this.#founders, settings: this.#settings };
+    const { epoch, founders } = this.#deps.incarnations.identity;
+    const own = { version, processId, disowned, epoch, founders, settings: this.#settings };
     return writeIdentityMessage({ type: 'introduction', ...own, voters, index, seen });
   }
 
@@ -187,13 +198,12 @@ export class PeerIdentities {
   }
 
   #foundersProblem(id: NodeId, theirs: readonly NodeId[]): string | undefined {
-    const own = this.#founders;
+    const own = this.#deps.incarnations.identity.founders;
     if (own.join() === theirs.join()) return undefined;
     return (
       `the founding members of ${id} are ${theirs.join(', ')}, but those of ${this.#deps.id} are ` +
-      `${own.join(', ')}: they belong to two clusters, even if both have the same name. Restart ` +
-      "the misconfigured node with its existing directory and the other node's founding members. " +
-      'If that is refused, replace it with a node that has a new id and an empty directory'
+      `${own.join(', ')}: they belong to two clusters, even if both have the same name. Correct the ` +
+      'addresses, or replace the node that is in the wrong cluster with one that has a new id'
     );
   }
 

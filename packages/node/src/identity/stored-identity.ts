@@ -6,16 +6,16 @@
 import {
   type EngineKind,
   type EngineStatus,
+  type Fingerprint,
   FingerprintBuilder,
   InvalidArgumentError,
   type LogIdentity,
-  type Membership,
   type NodeId,
   type NodeIdentity,
   type RecoveredState,
   type StateMachine,
 } from '@synod/core';
-import { IdentityMismatchError, PeersMismatchError } from '../contracts/errors.js';
+import { IdentityMismatchError } from '../contracts/errors.js';
 import type { Platform } from '../contracts/platform.js';
 import { foundedEpoch, seededEpochMark } from './epoch.js';
 import { settingText } from './shared-settings.js';
@@ -51,24 +51,9 @@ export function nodeIdentityOf(
   return { ...identity, epoch: recorded.epoch ?? foundedEpoch };
 }
 
-/**
- * Checks the option `founders` of a node that has started before.
- *
- * @throws PeersMismatchError when it lists neither the founding nor the current members.
- */
-export function checkPeers(
-  configured: readonly NodeId[],
-  founders: readonly NodeId[],
-  { members }: Membership,
-): void {
-  const given = listOf(configured);
-  const founding = listOf(founders);
-  const current = listOf(members.map(({ id }) => id));
-  if (given === founding || given === current) return;
-  throw new PeersMismatchError(
-    given,
-    founding === current ? founding : `${founding} and now has the members ${current}`,
-  );
+/** Returns the value by which calls between nodes are checked to be within one cluster. */
+export function fingerprintOf(founders: readonly NodeId[]): Fingerprint {
+  return new FingerprintBuilder().text(listOf(founders)).digest();
 }
 
 /** Returns nodes as text, whatever their order. */

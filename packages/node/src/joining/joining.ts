@@ -5,11 +5,11 @@
  * A join never changes the address of a member. A member that has moved finds the others with probes, and records its
  * address itself once they have accepted its disk.
  */
-import { type EngineKind, InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
+import { type EngineKind, InvalidArgumentError, isSynodError, type NodeId, SynodError } from '@synod/core';
 import { describeThrown, parseArray, parseChoice, parseNodeId } from '@synod/core/toolkit';
 import { stoppedCodes } from '../calls/peer-calls.js';
 import type { ClusterNode } from '../cluster-node.js';
-import type { JoinRequest, MemberList, Probe, RequestSender } from '../contracts/member-request.js';
+import type { JoinRequest, MemberList, RequestSender } from '../contracts/member-request.js';
 import type { AddressBook } from '../identity/address-book.js';
 import { epochRefusal } from '../identity/epoch.js';
 import type { NodeOptions } from '../node-options.js';
@@ -154,11 +154,10 @@ export async function recordOwnAddress(node: ClusterNode<unknown>, addresses: Ad
  */
 export async function answerJoin(
   node: ClusterNode<unknown>,
-  request: Exclude<JoinRequest, Probe>,
+  request: Extract<JoinRequest, { type: 'join' | 'start' }>,
   needsAdd: boolean,
 ): Promise<MemberList> {
   const { members } = node;
-  if (request.type === 'describe') return members.known();
   parseChoice(request.type, 'type', ['describe', 'start', 'join']);
   const { id, urls } = request;
   const known = checkSender(node, request);
@@ -214,7 +213,22 @@ export function checkSender(node: ClusterNode<unknown>, sender: RequestSender): 
   const recorded = id === platform.transport.local ? incarnations.own : incarnations.known(id);
   if (recorded !== undefined && recorded !== incarnation)
     throw refused('INCARNATION_LOST', `the cluster knows ${id} with another disk: join with a new id`);
+  if (sender.founders === undefined && couldLeadWithoutLog(id, known))
+    throw refused(
+      'INCARNATION_LOST',
+      `${id} was a voter of the cluster with another disk: join with a new id`,
+    );
   return known;
+}
+
+/**
+ * Returns whether an empty node with this id could begin a second history, even if nobody remembers its old disk. The only
+ * voter admits itself. Removed founders take the founders for the voters until they have a log, and elect each other.
+ */
+function couldLeadWithoutLog(id: NodeId, { founders, members }: MemberList): boolean {
+  const voters = members.filter(({ role }) => role === 'voter');
+  if (voters.every((voter) => voter.id === id)) return true;
+  return founders.includes(id) && members.every((member) => member.id !== id);
 }
 
 function refused(code: string, message: string): SynodError {

@@ -15,6 +15,7 @@ import {
   ByteReader,
   type Clock,
   type ConsensusEngine,
+  createMembership,
   DecodeError,
   type DisconnectCode,
   type DurableWrite,
@@ -41,6 +42,7 @@ import { hasReserveFor } from '../disk/reserve.js';
 import type { AddressBook } from '../identity/address-book.js';
 import { epochRefusal } from '../identity/epoch.js';
 import { readIdentityMessage } from '../identity/identity-messages.js';
+import { fingerprintOf } from '../identity/stored-identity.js';
 import type { Limits } from '../settings/limits.js';
 import { readSnapshotMessage } from '../snapshots/snapshot-messages.js';
 import { readStateMessage } from '../state/state-check.js';
@@ -67,7 +69,8 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
   readonly #clock: Clock;
   readonly #tickMs: number;
   readonly #limits: Limits;
-  readonly #engine: ConsensusEngine<EngineMessage>;
+  #engine: ConsensusEngine<EngineMessage>;
+  readonly #createEngine: RecoveredNode<Result>['createEngine'];
   readonly #codec: MessageCodec<EngineMessage>;
   /** The saves in flight. */
   readonly #writes = new Set<DurableWrite>();
@@ -102,6 +105,7 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
     this.#tickMs = tickMs;
     this.#limits = limits;
     this.#engine = node.engine;
+    this.#createEngine = node.createEngine;
     this.#codec = node.codec;
     this.events = events;
     this.peers = peers;
@@ -423,6 +427,20 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
     this.#ticker.start();
     incarnations.start();
     this.#startIfAllowed();
+  }
+
+  /** Gives an empty node its founders, once it knows whether it founds a cluster or joins one. Called at most once. */
+  enterCluster(founders: readonly NodeId[]): void {
+    const { driver, applied, incarnations, identities, wanted } = this.parts;
+    const membership = createMembership(founders);
+    this.#engine = this.#createEngine?.(membership) ?? this.#engine;
+    driver.replaceEngine(this.#engine);
+    applied.membership = membership;
+    this.peers.setCluster(fingerprintOf(founders));
+    this.#addresses.setMembership(driver.members.membership, 0);
+    incarnations.setFounders(founders);
+    wanted.reset();
+    identities.exchangeIntroductions();
   }
 
   #admitted(isEpochNew: boolean): void {

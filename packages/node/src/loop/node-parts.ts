@@ -15,6 +15,7 @@ import type { AddressBook } from '../identity/address-book.js';
 import { Incarnations } from '../identity/incarnations.js';
 import { PeerAddresses } from '../identity/peer-addresses.js';
 import { PeerIdentities } from '../identity/peer-identities.js';
+import { WantedVoters } from '../identity/wanted-voters.js';
 import { WriteCounts } from '../identity/write-counts.js';
 import { AppliedState } from '../replica/applied-state.js';
 import { EngineDriver } from '../replica/engine-driver.js';
@@ -88,14 +89,15 @@ function createIdentityParts(
   const incarnations = new Incarnations(
     { id, tickMs, probedWithinMs, storage, transport, events, lifecycle, driver, marks, onAdmitted },
     identity,
+    node.createEngine !== undefined,
   );
   const writeCounts = new WriteCounts({ id, tickMs, random, storage, transport, marks, incarnations });
   const identities = new PeerIdentities(
     { id, transport, events, driver, incarnations, writeCounts },
-    identity.founders,
     node.sharedSettings,
   );
-  return { peerAddresses, incarnations, writeCounts, identities };
+  const wanted = new WantedVoters({ events, driver, incarnations }, node.wantedVoters);
+  return { peerAddresses, incarnations, writeCounts, identities, wanted };
 }
 
 function createSnapshotParts({ platform, events, node }: Setup, { lifecycle, driver, applied }: BaseParts) {

@@ -3,6 +3,8 @@ import {
   type ConsensusEngine,
   createMembership,
   type EngineMessage,
+  type EngineStart,
+  InvalidArgumentError,
   type LogIdentity,
   type Membership,
   type MessageCodec,
@@ -17,7 +19,6 @@ import { type SharedSettings, sharedSettings, sharedSizes } from '../identity/sh
 import {
   checkEngine,
   checkMachineSettings,
-  checkPeers,
   identityToRecord,
   logIdentityOf,
   nodeIdentityOf,
@@ -35,6 +36,13 @@ export interface RecoveredNode<Result> {
   readonly identity: NodeIdentity;
   readonly foundingMembership: Membership;
   readonly engine: ConsensusEngine<EngineMessage>;
+  /** The option of that name, sorted; empty if it is not set. */
+  readonly wantedVoters: readonly NodeId[];
+  /**
+   * Set if the node is empty and must find its cluster first. Until then, its founders are provisional, and `engine`
+   * only serves its status. The function creates the engine that runs.
+   */
+  readonly createEngine: ((founding: Membership) => ConsensusEngine<EngineMessage>) | undefined;
   readonly codec: MessageCodec<EngineMessage>;
   readonly machine: CheckedStateMachine<Result>;
   /** Returns the digest of the state; `undefined` if the state machine has none. */
@@ -57,7 +65,7 @@ export interface RecoveredNode<Result> {
 /**
  * Recovers a node.
  *
- * @throws IdentityMismatchError or PeersMismatchError when the storage does not match the options; DataLostError or
+ * @throws IdentityMismatchError when the storage does not match the options; DataLostError or
  * IncarnationLostError when an earlier run has found that it lacks acknowledged data; and
  * InvalidArgumentError when the limits do not fit together.
  */
@@ -94,14 +102,17 @@ export function recoverNode<Result>(
   };
   checkEngine(recovered.identity, kind);
   const sizes = sharedSizes(start.limits, limits, checkRecoveredEntries(start.limits, recovered, membership));
-  const created =
-    tuning?.createEngine?.(start) ??
-    choice.create({ ...start, electionTicks, heartbeatTicks, retainedEntries });
-  // A node that joined later may list any nodes that it knows. A damaged log may lack the current members.
-  if (options.founders !== undefined && founders.includes(id) && recovered.damage === undefined)
-    checkPeers(options.founders, founders, created.status().membership);
-  const watched = options.platform.watchEngine?.(created, choice.codec) ?? created;
-  const engine = options.wrapEngine?.(watched, choice, start, { timing, peers }) ?? watched;
+  const create = (from: EngineStart) =>
+    tuning?.createEngine?.(from) ??
+    choice.create({ ...from, electionTicks, heartbeatTicks, retainedEntries });
+  const createEngine = (founding: Membership) => {
+    const from = { ...start, membership: founding };
+    const created = create(from);
+    const watched = platform.watchEngine?.(created, choice.codec) ?? created;
+    return options.wrapEngine?.(watched, choice, from, { timing, peers }) ?? watched;
+  };
+  const isSearching = mustFindCluster(options);
+  const engine = isSearching ? create(start) : createEngine(membership);
   const logIdentity = logIdentityOf(engine.status(), tickMs, options.machine);
   checkMachineSettings(recovered, logIdentity);
   return {
@@ -109,6 +120,8 @@ export function recoverNode<Result>(
     identity,
     foundingMembership: membership,
     engine,
+    wantedVoters: [...(options.wantedVoters ?? [])].sort(),
+    createEngine: isSearching ? createEngine : undefined,
     codec: tuning?.codec ?? choice.codec,
     machine,
     digest: digestOf(options.machine),
@@ -123,4 +136,14 @@ export function recoverNode<Result>(
     identityToRecord: identityToRecord(recovered.identity, logIdentity),
     leaseTicks: ticksToWait(recovered.identity, logIdentity, tickMs),
   };
+}
+
+/** Returns whether only the listed nodes can tell if this node founds a cluster or joins one. */
+function mustFindCluster({ id, wantedVoters, join, platform }: NodeOptions<unknown>): boolean {
+  if (wantedVoters === undefined || join !== undefined || platform.storage.incarnations.admitted)
+    return false;
+  if (wantedVoters.includes(id)) return wantedVoters.length > 1;
+  throw new InvalidArgumentError(
+    `${id} belongs to no cluster yet, and its peers are ${wantedVoters.join(', ')}: list all nodes, including this one`,
+  );
 }

@@ -84,8 +84,13 @@ export async function changeMembershipWhenCaughtUp(
   }
 }
 
-/** Compares the members only, because a target need not carry the counter of used ordinals. */
-function matches(present: Membership, { members }: Membership): boolean {
+/** Ignores the counter of used ordinals, because a target need not carry it. */
+function matches(present: Membership, { members, listedVoters }: Membership): boolean {
   const sorted = [...members].sort((left, right) => left.ordinal - right.ordinal);
-  return sameMembership(present, { ...present, members: sorted, outgoingVoters: [] });
+  return sameMembership(present, {
+    ...present,
+    members: sorted,
+    outgoingVoters: [],
+    ...(listedVoters && { listedVoters }),
+  });
 }

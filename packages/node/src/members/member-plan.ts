@@ -82,6 +82,21 @@ export function planRemoval(current: Membership, id: NodeId): MemberPlan {
   return { last: withVoter(current, staying) };
 }
 
+/**
+ * Plans to make a list of members the voters, and to record that list. Other voters are removed, and other learners stay.
+ *
+ * @param voters - The list, sorted.
+ */
+export function planVoters(current: Membership, voters: readonly NodeId[]): MemberPlan {
+  const absent = voters.find((id) => !current.members.some((member) => member.id === id));
+  if (absent !== undefined) throw notMember(absent, current);
+  const members = current.members.flatMap((member): readonly Member[] => {
+    if (voters.includes(member.id)) return [{ ...member, role: 'voter' }];
+    return member.role === 'learner' ? [member] : [];
+  });
+  return { last: { ...nextMembership(current, members), listedVoters: voters } };
+}
+
 /** The log does not keep the ids of removed members, but their ordinals stay unused. */
 function hasRemovedAny({ members, ordinalMax = 0 }: Membership): boolean {
   return Math.max(ordinalMax, ...members.map(({ ordinal }) => ordinal)) > members.length;

@@ -10,6 +10,7 @@ import {
   encodeUtf8,
   InvalidArgumentError,
   isSynodError,
+  type LogIndex,
   type Membership,
   type NodeId,
   type NodeStorage,
@@ -38,7 +39,7 @@ import type { LocalCalls } from '../loop/local-calls.js';
 import type { EngineDriver } from '../replica/engine-driver.js';
 import type { Lifecycle } from '../replica/lifecycle.js';
 import { changeMembers } from './member-change.js';
-import { type MemberPlan, planMember, planRemoval } from './member-plan.js';
+import { type MemberPlan, planMember, planRemoval, planVoters } from './member-plan.js';
 
 interface Dependencies {
   readonly id: NodeId;
@@ -109,7 +110,7 @@ export class MemberService {
     });
   }
 
-  /** Returns the members, as the leader knows them. */
+  /** Returns the members, as the leader knows them. If a change is being committed, it waits for its end. */
   async list(options?: MemberOptions): Promise<readonly ClusterMember[]> {
     return (await this.#complete({ type: 'list' }, options)).members;
   }
@@ -199,6 +200,20 @@ export class MemberService {
     return outcome;
   }
 
+  /**
+   * Makes one attempt, on the leader, to make a list of members the voters.
+   *
+   * @param membershipIndex - Log index of the membership on which the decision is based.
+   * @returns What the change waits for; `undefined` when it is complete.
+   * @internal
+   */
+  async setVoters(voters: readonly NodeId[], membershipIndex: LogIndex): Promise<string | undefined> {
+    const { clock, driver } = this.#deps;
+    const current = await this.#withAddresses(driver.status().membership);
+    const attempt = { record: this.#record.bind(this), membershipIndex, endMs: clock.now() + attemptMs };
+    return await changeMembers(planVoters(current, voters), this.#deps, attempt);
+  }
+
   async #complete(request: MemberRequest, options: MemberOptions = {}): Promise<MemberList> {
     const what = 'the membership request';
     const { timeoutMs = defaultTimeoutMs, signal } = parseKnown(options, 'options', ['timeoutMs', 'signal']);
@@ -260,7 +275,10 @@ export class MemberService {
   async #lead(request: MemberRequest, timeoutMs: number): Promise<MemberList> {
     const { driver, id, clock } = this.#deps;
     if (!driver.isLeader) throw new NotLeaderError(`${id} is not the leader`, driver.leader);
-    if (request.type === 'list') return this.known();
+    if (request.type === 'list') {
+      const { isMembershipPending } = driver.status();
+      return { ...this.known(), ...(isMembershipPending && { waitsFor: 'a change is being committed' }) };
+    }
     if (request.type === 'transfer') return await this.#transfer(request, timeoutMs);
     const endMs = clock.now() + timeoutMs;
     const { membership, membershipIndex } = await this.#committedMembers(endMs);
@@ -356,10 +374,12 @@ export class MemberService {
   }
 }
 
-function encode(value: unknown): Uint8Array {
+/** Encodes the payload of a call about members. */
+export function encode(value: unknown): Uint8Array {
   return encodeUtf8(JSON.stringify(value));
 }
 
-function decode(bytes: Uint8Array): unknown {
+/** Decodes such a payload. The result is not checked. */
+export function decode(bytes: Uint8Array): unknown {
   return JSON.parse(decodeUtf8(bytes));
 }

@@ -47,6 +47,8 @@ function problemOf(id: NodeId, event: NodeEvent['event']): string | undefined {
   if (type === 'certificateExpires' || type === 'certificateExpired') return `${id}: ${event.message}`;
   if (type === 'certificateRefused')
     return `${id} keeps the old certificate of the ${event.use}, because the new one is invalid: ${event.reason}`;
+  if (type === 'wantedVotersDone' && event.voters.length === 2)
+    return `${event.voters.join(' and ')} are the only voters, so the cluster stops if either fails: list three nodes in peers`;
   if (type === 'storageFull') return `${id} has a full disk: free some space`;
   if (type === 'snapshotFailed') return `${id} cannot compact its log: ${event.reason}`;
   if (type === 'backupFailed') return `${id} cannot write its scheduled backup: ${event.reason}`;

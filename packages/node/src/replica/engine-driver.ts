@@ -17,7 +17,7 @@ export class EngineDriver {
   leader: NodeId | undefined;
   /** The newest members in the log, and the index of their entry. The loop sets them. */
   members: { readonly membership: Membership; readonly index: LogIndex };
-  readonly #engine: ConsensusEngine<EngineMessage>;
+  #engine: ConsensusEngine<EngineMessage>;
   readonly #lifecycle: Lifecycle;
   readonly #defer: Defer;
   readonly #turn: () => void;
@@ -42,6 +42,12 @@ export class EngineDriver {
       this.#isScheduled = false;
       if (lifecycle.isRunning) onTurn();
     };
+  }
+
+  /** Replaces an engine that has never run. */
+  replaceEngine(engine: ConsensusEngine<EngineMessage>): void {
+    this.#engine = engine;
+    this.members = { membership: engine.status().membership, index: 0 };
   }
 
   /** Passes one input to the engine. Its effects are executed in the next turn. */

@@ -141,7 +141,7 @@ export const programSettings = {
   id: text('ID', { option: 'id' }),
   /** With `--id`: name of the cluster, the same on every node. */
   cluster: text('NAME', { option: 'cluster' }),
-  /** With `--id`: the founding members of the cluster, including this node. */
+  /** With `--id`: the voters that the cluster should have. A new list takes effect once all its nodes and a majority of the voters run with it. */
   peers: text('ID=ws://HOST:PORT,…', { option: 'peers' }),
   /** With `--id`: client addresses of the nodes, to direct clients to the leader. */
   clientUrls: text('ID=http://HOST:PORT,…'),

@@ -5,6 +5,7 @@ import { copyMembership } from '../calls/proposals.js';
 import type { Platform } from '../contracts/platform.js';
 import type { AdmissionStatus } from '../identity/admission.js';
 import type { PeerMismatch } from '../identity/peer-identities.js';
+import type { WantedVotersStatus } from '../identity/wanted-voters.js';
 import type { NodeParts } from '../loop/node-parts.js';
 import type { NodeState } from '../replica/lifecycle.js';
 
@@ -48,8 +49,10 @@ export interface NodeStatus {
   readonly savesInFlight: number;
   /** Peer from which a snapshot is being received. */
   readonly receivingSnapshotFrom: NodeId | undefined;
-  /** The founding voters of the cluster. */
+  /** The founding voters of the cluster; none until an empty node has found its cluster. */
   readonly founders: readonly NodeId[];
+  /** Whether the voters that this node lists have taken effect; `undefined` if it lists none. */
+  readonly wantedVoters: WantedVotersStatus | undefined;
   /** The epoch of the cluster; `undefined` until a new node has learned it. */
   readonly epoch: Epoch | undefined;
   /** Which peers have accepted or refused the disk of this node. */
@@ -117,7 +120,8 @@ export function statusOf(parts: NodeParts, { storage, transport }: Platform): Lo
     pendingReads: parts.reads.pending,
     savesInFlight: parts.saves.inFlight,
     receivingSnapshotFrom: parts.receiver.peer,
-    founders: incarnations.identity.founders,
+    founders: incarnations.search === undefined ? incarnations.identity.founders : [],
+    wantedVoters: parts.wanted.status(),
     epoch: incarnations.identity.epoch,
     admission: incarnations.admission.status(),
     mismatches: parts.identities.mismatches,

@@ -119,7 +119,7 @@ export function describeWaiting(
   }
   const isMember = membership.members.some((member) => member.id === id);
   if (hasLeader && problemByPeer.size === 0)
-    return isMember ? undefined : `${id} has not received the log since it joined`;
+    return isMember ? status.wantedVoters?.reason : `${id} has not received the log since it joined`;
   const state = hasLeader
     ? `${id} is running, but has problems with some peers`
     : `${id} has no leader: ${status.explanation}`;

@@ -17,7 +17,7 @@ export function describeNode(
 ): Pick<NodeStatusDocument, 'state' | 'addresses'> & Partial<NodeStatusDocument> {
   if (node === undefined)
     return { state: 'starting', reason: 'it is opening its storage', addresses: { peer: '', client: '' } };
-  const { state, isReady, reason, engine, founders, admission, ...rest } = node.status();
+  const { state, isReady, reason, engine, founders, wantedVoters, admission, ...rest } = node.status();
   const { applied: _, stall, isRemoved, mismatches: _mismatches, connected: _connected, ...replica } = rest;
   const { peer = '', client = '' } = node.urlsOf(node.id);
   const system = systemOf(node.platform);
@@ -38,6 +38,7 @@ export function describeNode(
   ];
   return {
     founders,
+    ...(wantedVoters && { wantedVoters }),
     state,
     ready: isReady,
     ...(isRemoved && { removed: true }),

@@ -1,7 +1,7 @@
 /** Types of the JSON documents about a node: status, members, log and events. Absent values are omitted, never `null`. */
 
 import type { EngineKind, EngineStatus, NodeId } from '@synod/core';
-import type { Program } from '@synod/node';
+import type { Program, WantedVotersStatus } from '@synod/node';
 import type { SignalsDocument } from './explain-documents.js';
 
 /** Response to a failed request, with any status. */
@@ -68,6 +68,8 @@ export interface NodeStatusDocument {
   readonly cluster: string;
   /** Founding members, which distinguish clusters of the same name; absent until the node knows them. */
   readonly founders?: readonly NodeId[];
+  /** Whether the node's `peers` have become the voters, or whom they wait for. Absent if it has none. */
+  readonly wantedVoters?: WantedVotersStatus;
   /** How the node was started. */
   readonly program?: Program | undefined;
   /** Version of the program; in an application, that of its machine. */

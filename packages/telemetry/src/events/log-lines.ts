@@ -62,6 +62,8 @@ const sentences: Sentences = {
   campaignStarted: ['info', 'starts an election for term {term}: {reason}'],
   transferStarted: ['info', 'transfers the leadership to {to}: {reason}'],
   membershipChanged: ['info', 'the members changed at index {index}: {reason}'],
+  wantedVotersWait: ['info', '{reason}'],
+  wantedVotersDone: ['info', 'the list of peers has taken effect: the voters are {voters}'],
   peerUp: ['info', 'connected to {peer}'],
   peerDown: ['warn', 'lost the connection to {peer}: {reason}'],
   connectionFailed: ['warn', '{message}'],
@@ -152,6 +154,8 @@ function describe(event: Event): LogLine {
 
 function sentenceOf(event: Event): readonly [LogLevel, string] | undefined {
   const { type } = event;
+  if (type === 'wantedVotersDone' && Object(event.voters).length === 2)
+    return ['warn', 'the only voters are {voters}, so the cluster stops if either fails: list three peers'];
   if (type === 'leaderChanged')
     return [
       'info',

@@ -161,6 +161,7 @@ export class NodeRecording {
     });
     this.#timer = setInterval(() => this.#flushAndRotate(), flushMs).unref();
     this.#recorder = recorder;
+    if (this.#heading !== undefined) this.note(this.#heading);
     const recorded = recorder.engine;
     return wrapEngine(recorded, {
       step: (input) => {

@@ -160,7 +160,8 @@ it("each start of the README's ticket program gets the next ticket", async () =>
 });
 
 it("a user's job that ignores its token fails when its process is paused", async () => {
-  const pause = { kind: 'pause', atMs: 2500, durationMs: 5000, target: 'holder', seed: 1 } as const;
+  // Long enough for an election and the expiry of the lease, because the holder may be the leader.
+  const pause = { kind: 'pause', atMs: 2500, durationMs: 9000, target: 'holder', seed: 1 } as const;
   const simulation = simulateApplication(
     (client, { shared }) =>
       client.lead(

@@ -141,16 +141,11 @@ const bugs: readonly PlantedBug[] = [
     from: 'if (++this.#ticks % askTicks !== 0) return;',
     to: 'if (++this.#ticks > 0) return;',
   }),
-  inNode(
-    'other-members-accepted',
-    'starts with other founding members than recorded',
-    {
-      file: 'node/identity/stored-identity.ts',
-      from: 'if (listOf(founders) !== listOf(recorded.founders))',
-      to: 'if (founders.length === 0)',
-    },
-    { file: 'node/open-node.ts', from: 'recorded ?? options.founders', to: 'options.founders ?? recorded' },
-  ),
+  inNode('other-members-accepted', 'starts with other founding members than recorded', {
+    file: 'node/identity/stored-identity.ts',
+    from: 'if (listOf(founders) !== listOf(recorded.founders))',
+    to: 'if (founders.length === 0)',
+  }),
   inNode('other-disk-accepted', 'starts on the disk of another node', {
     file: 'node/identity/stored-identity.ts',
     from: "if (recorded.id !== id) throw new IdentityMismatchError('id', recorded.id, id);",

@@ -1,0 +1,110 @@
+/**
+ * The voters that a node is configured to want, and whether they have taken effect. `joining/cluster-search.ts` finds
+ * the cluster of the listed nodes, and `members/voter-changes.ts` makes them its voters.
+ */
+import { type NodeId, votersOf } from '@synod/core';
+import type { EventStream } from '../contracts/events.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Incarnations } from './incarnations.js';
+import { listOf } from './stored-identity.js';
+
+interface Dependencies {
+  readonly events: EventStream;
+  readonly driver: EngineDriver;
+  readonly incarnations: Incarnations;
+}
+
+/** Whether the voters that a node lists in `peers` have taken effect. */
+export interface WantedVotersStatus {
+  /** The listed nodes, sorted. */
+  readonly voters: readonly NodeId[];
+  /**
+   * - `waiting`: the list has not taken effect yet. Keep the nodes running that it removes.
+   * - `done`: the listed nodes are the voters.
+   * - `overridden`: the list has taken effect, and a call such as `members.replace` has changed the voters since.
+   */
+  readonly state: 'waiting' | 'done' | 'overridden';
+  /** The nodes that the list waits for, as far as they are known. */
+  readonly waitsFor: readonly NodeId[];
+  /** Why the list waits; absent until that is known. */
+  readonly reason?: string;
+}
+
+/** What a list waits for. */
+export interface Delay {
+  readonly waitsFor: readonly NodeId[];
+  readonly reason: string;
+}
+
+/** The list of one node. */
+export class WantedVoters {
+  /** Sorted; empty if the node states nothing. */
+  readonly voters: readonly NodeId[];
+  /** A listed node that has the data of another cluster, if one was found. */
+  foreign: NodeId | undefined;
+  readonly #deps: Dependencies;
+  /** Stays set after the log has the list, until the leader has confirmed that the change is complete. */
+  #isWaiting: boolean;
+  #delay: Delay | undefined;
+
+  constructor(deps: Dependencies, voters: readonly NodeId[]) {
+    this.#deps = deps;
+    this.voters = voters;
+    this.#isWaiting = this.isPending;
+  }
+
+  /** Whether this node has a list that differs from the last one in its log. */
+  get isPending(): boolean {
+    return this.voters.length > 0 && this.isNew(this.voters);
+  }
+
+  /** Whether the leader has yet to confirm that the list has taken effect. */
+  get isWaiting(): boolean {
+    return this.#isWaiting || this.isPending;
+  }
+
+  /** Returns whether a list differs from the last one that took effect. The first one is that of the founders. */
+  isNew(list: readonly NodeId[]): boolean {
+    const { driver, incarnations } = this.#deps;
+    const last = driver.members.membership.listedVoters ?? incarnations.identity.founders;
+    return listOf(list) !== listOf(last);
+  }
+
+  /** Records what the list waits for. */
+  wait(delay: Delay): void {
+    const { foreign } = this;
+    const note =
+      foreign === undefined ? '' : `. ${foreign} has the data of another cluster: check its address`;
+    const reason = `the peers ${listOf(this.voters)} are not the voters yet: ${delay.reason}${note}`;
+    this.#isWaiting = true;
+    if (reason === this.#delay?.reason) return;
+    this.#delay = { waitsFor: delay.waitsFor, reason };
+    this.#deps.events.emit({ type: 'wantedVotersWait', ...this.#delay });
+  }
+
+  /** Starts over, after an empty node has found its cluster. */
+  reset(): void {
+    this.#isWaiting = this.isPending;
+    this.#delay = undefined;
+  }
+
+  /** Records that the list has taken effect. */
+  complete(): void {
+    this.#isWaiting = false;
+    this.#delay = undefined;
+    if (this.#areVoters) this.#deps.events.emit({ type: 'wantedVotersDone', voters: this.voters });
+  }
+
+  /** Returns `undefined` if the node states nothing. */
+  status(): WantedVotersStatus | undefined {
+    const voters = [...this.voters];
+    const { admitted } = this.#deps.incarnations.admission;
+    if (voters.length === 0) return undefined;
+    if (this.isWaiting || !admitted) return { voters, state: 'waiting', waitsFor: [], ...this.#delay };
+    return { voters, state: this.#areVoters ? 'done' : 'overridden', waitsFor: [] };
+  }
+
+  get #areVoters(): boolean {
+    return listOf(votersOf(this.#deps.driver.members.membership)) === listOf(this.voters);
+  }
+}

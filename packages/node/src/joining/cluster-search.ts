@@ -1,0 +1,293 @@
+/**
+ * Finds the cluster of the nodes that a node lists as its wanted voters, by asking each of them at its address.
+ *
+ * - An empty node founds a cluster only if all of them answer that they are empty and have the same list. So a list that
+ *   names a node with data never founds a second cluster, however long that node is down.
+ * - It joins their cluster as a learner if a member lists it, or if a majority of the voters has answered. One mistyped
+ *   address therefore does not lead into another cluster.
+ * - A node that was removed joins again if a member has a new list that names it.
+ */
+import { isSynodError, majority, type NodeId, SynodError, votersOf } from '@synod/core';
+import { describeThrown } from '@synod/core/toolkit';
+import type { ClusterNode } from '../cluster-node.js';
+import type { MemberList, NodeDescription } from '../contracts/member-request.js';
+import type { AddressBook } from '../identity/address-book.js';
+import { epochsDiffer, recoveriesOf } from '../identity/epoch.js';
+import type { Incarnations } from '../identity/incarnations.js';
+import type { PeerIdentities } from '../identity/peer-identities.js';
+import { listOf } from '../identity/stored-identity.js';
+import type { WantedVoters } from '../identity/wanted-voters.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Lifecycle } from '../replica/lifecycle.js';
+import { sleep } from '../tasks/sleep.js';
+
+interface Dependencies {
+  readonly lifecycle: Lifecycle;
+  readonly driver: EngineDriver;
+  readonly incarnations: Incarnations;
+  readonly identities: PeerIdentities;
+  readonly wanted: WantedVoters;
+  /** Gives an empty node its founders. */
+  readonly enterCluster: (founders: readonly NodeId[]) => void;
+}
+
+/** The answer of a listed node. */
+type Answer = MemberList & { readonly self: NodeDescription };
+
+/** The result of asking all listed nodes once. */
+interface Survey {
+  readonly answers: readonly Answer[];
+  /** For each node without a usable answer, a sentence that says why. */
+  readonly problems: ReadonlyMap<NodeId, string>;
+}
+
+/** Time between two surveys of a node that is not admitted yet, and of any other, in milliseconds. */
+const emptyIntervalMs = 200;
+const intervalMs = 1000;
+/** Time for which the start of a sole voter waits for its first survey, in milliseconds. */
+const firstSurveyMs = 1000;
+
+/** The search of one node. It does nothing if the node lists no others. */
+export class ClusterSearch {
+  readonly #node: ClusterNode<unknown>;
+  readonly #deps: Dependencies;
+  readonly #addresses: AddressBook;
+  /** The listed nodes, except for this one. */
+  readonly #others: readonly NodeId[];
+  #isAsking = false;
+  #isFounding = false;
+
+  constructor(node: ClusterNode<unknown>, deps: Dependencies, addresses: AddressBook) {
+    this.#node = node;
+    this.#deps = deps;
+    this.#addresses = addresses;
+    this.#others = deps.wanted.voters.filter((id) => id !== node.id);
+  }
+
+  /**
+   * Searches whenever that is needed, until the node ends.
+   *
+   * @throws SynodError `IDENTITY_MISMATCH` when this node is a cluster by itself, and a listed node is in another one.
+   */
+  async start(): Promise<void> {
+    const node = this.#node;
+    if (this.#others.length === 0) return;
+    const { admission } = this.#deps.incarnations;
+    const first = this.#run();
+    node.every(intervalMs, () => void this.#run());
+    if (!admission.admitted) {
+      const stop = node.every(emptyIntervalMs, () => void this.#run());
+      node.admitted.then(stop, stop);
+    } else if (this.#mustStopIfForeign) {
+      // Otherwise it would accept writes for a moment after each restart.
+      const answered = new AbortController();
+      void first.then(() => answered.abort());
+      await sleep(node.platform.clock, firstSurveyMs, answered.signal);
+      node.ended.throwIfAborted();
+    }
+  }
+
+  /** Answers the request `describe`. */
+  describe(): MemberList {
+    const { incarnations, wanted } = this.#deps;
+    const { id, isRemoved, members } = this.#node;
+    const isEmpty = incarnations.search !== undefined || this.#isFounding;
+    const state = incarnations.admission.admitted ? 'admitted' : isEmpty ? 'empty' : 'joining';
+    const wants = state === 'empty' || (wanted.isPending && !isRemoved) ? wanted.voters : [];
+    return { ...members.known(), self: { id, state, wants } };
+  }
+
+  /** Whether this node is a cluster by itself and has a new list. A recovered one may still list nodes of the old epoch. */
+  get #mustStopIfForeign(): boolean {
+    const { driver, wanted } = this.#deps;
+    const { id, epoch = '' } = this.#node;
+    return (
+      wanted.isPending && listOf(votersOf(driver.members.membership)) === id && recoveriesOf(epoch) === 0
+    );
+  }
+
+  get #isNeeded(): boolean {
+    const { driver, wanted } = this.#deps;
+    // A node that was removed while it was away may know neither that nor any of the current members.
+    if (driver.leader === undefined || this.#node.isRemoved) return true;
+    const { members } = driver.members.membership;
+    return wanted.isPending && this.#others.some((id) => !members.some((member) => member.id === id));
+  }
+
+  async #run(): Promise<void> {
+    const { incarnations, lifecycle, wanted } = this.#deps;
+    if (this.#isAsking) return;
+    if (!this.#isNeeded) {
+      wanted.foreign = undefined;
+      return;
+    }
+    this.#isAsking = true;
+    try {
+      const survey = await this.#survey();
+      if (lifecycle.hasEnded) return;
+      await (incarnations.search === undefined ? this.#checkCluster(survey) : this.#chooseCluster(survey));
+    } catch (cause) {
+      lifecycle.failWith(cause);
+    } finally {
+      this.#isAsking = false;
+    }
+  }
+
+  async #survey(): Promise<Survey> {
+    const { id, cluster, platform, ended } = this.#node;
+    const answers: Answer[] = [];
+    const problems = new Map<NodeId, string>();
+    const ask = async (peer: NodeId) => {
+      const address = this.#addressOf(peer);
+      try {
+        const answer = await platform.network?.askToJoin(address, { type: 'describe', id }, ended);
+        if (answer?.self?.id !== peer)
+          problems.set(peer, `another node answers at ${address}, the address of ${peer}`);
+        else if (answer.cluster !== cluster)
+          problems.set(peer, `${peer} has the cluster name ${answer.cluster}`);
+        else answers.push({ ...answer, self: answer.self });
+      } catch (error) {
+        const isRefusal = isSynodError(error) && !error.retryable;
+        problems.set(peer, isRefusal ? `${peer} refuses: ${error.message}` : `${peer} does not answer`);
+      }
+    };
+    await Promise.all(this.#others.map(ask));
+    return { answers: answers.sort((left, right) => right.index - left.index), problems };
+  }
+
+  /** Decides whether an empty node founds a cluster or joins one. */
+  async #chooseCluster(survey: Survey): Promise<void> {
+    const admitted = survey.answers.filter(({ self }) => self.state === 'admitted');
+    const [newest] = admitted;
+    if (newest === undefined) return this.#foundIfAllAreEmpty(survey);
+    const foreign = admitted.find((answer) => !isSameCluster(answer, newest));
+    if (foreign !== undefined) {
+      const ids = [foreign.self.id, newest.self.id].sort();
+      return this.#wait(
+        ids,
+        `${ids.join(' and ')} have the data of different clusters. Check their addresses`,
+      );
+    }
+    const found = this.#findInvitation(admitted);
+    if (found !== undefined) return await this.#join(found);
+    const reason =
+      `${newest.self.id} is in a cluster with the voters ${listOf(votersIn(newest))}. One of its members must ` +
+      `list ${this.#node.id} in its peers, or a majority of these voters must be listed here and answer`;
+    this.#wait(votersIn(newest), reason);
+  }
+
+  #foundIfAllAreEmpty({ answers, problems }: Survey): void {
+    const { voters } = this.#deps.wanted;
+    const obstacles = new Map(problems);
+    for (const { id, state, wants } of answers.map(({ self }) => self)) {
+      if (state !== 'empty') obstacles.set(id, `${id} is entering another cluster`);
+      else if (listOf(wants) !== listOf(voters)) obstacles.set(id, `${id} has the peers ${listOf(wants)}`);
+    }
+    if (obstacles.size > 0) {
+      const rule = 'a new cluster is founded only when all listed nodes are empty and have the same list';
+      const details = [...obstacles.values()].sort().join('; ');
+      return this.#wait([...obstacles.keys()].sort(), `${rule}, but ${details}. Start the other nodes`);
+    }
+    this.#isFounding = true;
+    this.#deps.enterCluster(voters);
+  }
+
+  /** Looks for listed nodes of other clusters, and joins if this node is not a member. */
+  async #checkCluster({ answers }: Survey): Promise<void> {
+    const { incarnations, lifecycle, wanted } = this.#deps;
+    const admitted = answers.filter(({ self }) => self.state === 'admitted');
+    wanted.foreign = admitted.find((answer) => !isSameCluster(answer, incarnations.identity))?.self.id;
+    if (wanted.foreign !== undefined && incarnations.admission.admitted && this.#mustStopIfForeign)
+      return lifecycle.failWith(separateClusters(this.#node.id, wanted.foreign));
+    const found = this.#findInvitation(
+      admitted.filter((answer) => isSameCluster(answer, incarnations.identity)),
+    );
+    if (found !== undefined && wanted.voters.includes(this.#node.id)) await this.#join(found);
+  }
+
+  /** Returns the answer of a member through which this node may join, if there is any need to. */
+  #findInvitation(admitted: readonly Answer[]): Answer | undefined {
+    const { id } = this.#node;
+    const { incarnations } = this.#deps;
+    // A learner without a log takes the founders for the members.
+    const members = admitted.filter((answer) => isMember(answer.self.id, answer));
+    const [newest] = members;
+    if (newest === undefined) return undefined;
+    const isInvited = members.some(({ self }) => self.wants.includes(id));
+    if (incarnations.admission.admitted) return isInvited && !isMember(id, newest) ? newest : undefined;
+    const voters = votersIn(newest);
+    const answering = voters.filter((voter) => admitted.some(({ self }) => self.id === voter));
+    return isInvited || isMember(id, newest) || answering.length >= majority(voters.length)
+      ? newest
+      : undefined;
+  }
+
+  async #join({ self: { id: member } }: Answer): Promise<void> {
+    const { id } = this.#node;
+    const { incarnations, identities, lifecycle } = this.#deps;
+    // `start` refuses a wiped disk. That must come first, because a sole founder would admit itself.
+    const checked = await this.#send('start', member);
+    if (checked === undefined || lifecycle.hasEnded) return;
+    if (incarnations.learnEpoch(checked.epoch)) identities.introduceAgain();
+    if (incarnations.search !== undefined) this.#deps.enterCluster(checked.founders);
+    incarnations.learnVoters(votersIn(checked), checked.index);
+    const joined = isMember(id, checked) ? checked : await this.#send('join', member);
+    if (joined !== undefined && joined.index >= this.#addresses.knownIndex) this.#addresses.receive(joined);
+  }
+
+  /** Returns `undefined` if the member has refused or has not answered. */
+  async #send(type: 'start' | 'join', member: NodeId): Promise<MemberList | undefined> {
+    const { id, cluster, engine, epoch, platform, ended } = this.#node;
+    const { incarnations } = this.#deps;
+    const { own: incarnation, identity } = platform.storage.incarnations;
+    const sender = {
+      id,
+      cluster,
+      engine,
+      epoch,
+      incarnation,
+      founders: identity?.founders,
+      urls: this.#addresses.own,
+    };
+    try {
+      return await platform.network?.askToJoin(this.#addressOf(member), { type, ...sender }, ended);
+    } catch (error) {
+      if (ended.aborted) return undefined;
+      if (isSynodError(error) && error.code === 'INCARNATION_LOST')
+        incarnations.refusedBy(member, { code: error.code, reason: error.message });
+      else this.#wait([member], `${id} cannot join through ${member}: ${describeThrown(error)}`);
+      return undefined;
+    }
+  }
+
+  #wait(waitsFor: readonly NodeId[], reason: string): void {
+    const { incarnations, wanted } = this.#deps;
+    if (incarnations.search !== undefined) incarnations.search = reason;
+    wanted.wait({ waitsFor, reason });
+  }
+
+  #addressOf(peer: NodeId): string {
+    return this.#addresses.of(peer).peer ?? '';
+  }
+}
+
+type Origin = Pick<MemberList, 'founders' | 'epoch'>;
+
+function isSameCluster(one: Origin, other: Origin): boolean {
+  return listOf(one.founders) === listOf(other.founders) && !epochsDiffer(one.epoch, other.epoch);
+}
+
+function isMember(id: NodeId, { members }: MemberList): boolean {
+  return members.some((member) => member.id === id);
+}
+
+function votersIn({ members }: MemberList): readonly NodeId[] {
+  return members.filter(({ role }) => role === 'voter').map(({ id }) => id);
+}
+
+function separateClusters(id: NodeId, other: NodeId): SynodError {
+  const message =
+    `${id} lists ${other} in its peers, but they were founded as separate clusters, which cannot be merged. If the ` +
+    `address of ${other} is right, choose the node whose data continues, and give the other one a new directory`;
+  return new SynodError({ code: 'IDENTITY_MISMATCH', message });
+}

@@ -1,0 +1,194 @@
+/**
+ * Makes the voters follow the list that the nodes are configured with. A node whose list has not taken effect sends it to
+ * the leader. The leader asks the nodes for their lists, and changes the voters in one step if:
+ *
+ * - a majority of the current voters state the list. At most one list has a majority, so a stale node only delays.
+ * - all its nodes state it. So each new voter is running and admitted, and nothing happens in the middle of a deploy.
+ * - it is not the list that took effect last. So it does not undo what an operator has changed since.
+ *
+ * The leader keeps no state about this, so a change continues under the next one.
+ */
+import { isSynodError, majority, type NodeId, votersOf } from '@synod/core';
+import { parseArray, parseNodeId, parseObject, parseString } from '@synod/core/toolkit';
+import type { PeerCalls } from '../calls/peer-calls.js';
+import { NotLeaderError, NotReadyError } from '../contracts/errors.js';
+import type { Fields } from '../contracts/member-request.js';
+import type { PeerIdentities } from '../identity/peer-identities.js';
+import { listOf } from '../identity/stored-identity.js';
+import type { Delay, WantedVoters } from '../identity/wanted-voters.js';
+import type { EngineDriver } from '../replica/engine-driver.js';
+import type { Lifecycle } from '../replica/lifecycle.js';
+import { decode, encode, type MemberService } from './member-service.js';
+
+/** What is used of the `ClusterNode`. */
+interface Node {
+  readonly id: NodeId;
+  readonly peers: PeerCalls;
+  readonly members: MemberService;
+  readonly isRemoved: boolean;
+  every(intervalMs: number, task: () => void): unknown;
+}
+
+interface Dependencies {
+  readonly driver: EngineDriver;
+  readonly lifecycle: Lifecycle;
+  readonly identities: PeerIdentities;
+  readonly wanted: WantedVoters;
+}
+
+/** The answer of a node to the leader. */
+interface Statement {
+  /** Its list; empty if it has none. */
+  readonly wants: readonly NodeId[];
+  /** Log index of its membership, if it knows that this is committed; otherwise 0. */
+  readonly committedIndex: number;
+}
+
+const methods = { request: 'voters', statement: 'voters.statement' } as const;
+/** Time between two requests of a node whose list waits, in milliseconds. */
+const intervalMs = 500;
+/** Time limits of the two methods, in milliseconds. A request includes the statements and one attempt at the change. */
+const statementMs = 2000;
+const requestMs = 8000;
+
+/** The requests that one node sends for its list, and answers as the leader. */
+export class VoterChanges {
+  readonly #node: Node;
+  readonly #deps: Dependencies;
+  #isAsking = false;
+
+  constructor(node: Node, deps: Dependencies) {
+    this.#node = node;
+    this.#deps = deps;
+  }
+
+  /** Answers other nodes, and sends requests until the node ends. A node without a list can still be the leader. */
+  start(): void {
+    const { peers } = this.#node;
+    peers.handle(methods.statement, () => encode(this.#statement()));
+    peers.handle(methods.request, async (payload) =>
+      encode((await this.#lead(parseIds(decode(payload)))) ?? null),
+    );
+    if (this.#deps.wanted.voters.length > 0) this.#node.every(intervalMs, () => void this.#ask());
+  }
+
+  async #ask(): Promise<void> {
+    const { wanted, driver } = this.#deps;
+    const { leader } = driver;
+    if (!wanted.isWaiting || this.#isAsking) return;
+    // A node that the list has removed can no longer ask.
+    if (!wanted.isPending && this.#node.isRemoved) return wanted.complete();
+    if (leader === undefined) return;
+    this.#isAsking = true;
+    try {
+      const request = encode(wanted.voters);
+      const delay = await this.#node.peers.callFor(readDelay, leader, methods.request, request, requestMs);
+      if (delay !== undefined) wanted.wait(delay);
+      else if (!wanted.isPending) wanted.complete();
+    } catch {
+      // The leader has changed or has not answered. The request is repeated.
+    } finally {
+      this.#isAsking = false;
+    }
+  }
+
+  #statement(): Statement {
+    const { lifecycle, driver, wanted } = this.#deps;
+    if (!lifecycle.isRunning) throw new NotReadyError(`${this.#node.id} does not take part yet`);
+    const { membershipIndex = 0, isMembershipPending } = driver.status();
+    return { wants: wanted.voters, committedIndex: isMembershipPending ? 0 : membershipIndex };
+  }
+
+  /** Takes the next step towards a list. Returns `undefined` when it has taken effect. */
+  async #lead(list: readonly NodeId[]): Promise<Delay | undefined> {
+    const { driver, wanted } = this.#deps;
+    if (!driver.isLeader) throw new NotLeaderError(`${this.#node.id} is not the leader`, driver.leader);
+    const { membership, membershipIndex = 0, isMembershipPending } = driver.status();
+    const isCommitting = { waitsFor: [], reason: 'a change of members is being committed' };
+    if (isMembershipPending) return isCommitting;
+    const isNew = wanted.isNew(list);
+    const voters = votersOf(membership);
+    const members = membership.members.map(({ id }) => id);
+    const statements = await this.#collect(members.filter((id) => voters.includes(id) || list.includes(id)));
+    // Until the new voters know of the change, they cannot elect a leader without the old ones.
+    if (!isNew) {
+      const waitsFor = [...statements]
+        .filter(([, each]) => each.committedIndex < membershipIndex)
+        .map(([id]) => id);
+      return waitsFor.length === 0 ? undefined : { ...isCommitting, waitsFor };
+    }
+    const delay = findDisagreement(list, voters, statements);
+    if (delay !== undefined) return delay;
+    try {
+      const reason = await this.#node.members.setVoters(list, membershipIndex);
+      return reason === undefined ? isCommitting : { waitsFor: this.#lagging(list), reason };
+    } catch (error) {
+      if (!isSynodError(error)) throw error;
+      return { waitsFor: [], reason: error.message };
+    }
+  }
+
+  /** Returns the statements of those nodes that answer, and that this one can work with. */
+  async #collect(ids: readonly NodeId[]): Promise<ReadonlyMap<NodeId, Statement>> {
+    const { id: own, peers } = this.#node;
+    const ask = async (id: NodeId) => {
+      const statement = await peers.callFor(
+        readStatement,
+        id,
+        methods.statement,
+        new Uint8Array(),
+        statementMs,
+      );
+      return [id, statement] as const;
+    };
+    const accepted = ids.filter((id) => id === own || this.#deps.identities.accepts(id));
+    const outcomes = await Promise.allSettled(accepted.map(ask));
+    return new Map(outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : [])));
+  }
+
+  /** Returns the listed learners that lack committed entries. */
+  #lagging(list: readonly NodeId[]): readonly NodeId[] {
+    const { peers, commitIndex, membership } = this.#deps.driver.status();
+    const learners = list.filter((id) => !votersOf(membership).includes(id));
+    return peers
+      .filter(({ id, matchIndex }) => learners.includes(id) && matchIndex < commitIndex)
+      .map(({ id }) => id);
+  }
+}
+
+/** Returns the nodes whose agreement a new list still needs, if any. */
+function findDisagreement(
+  list: readonly NodeId[],
+  voters: readonly NodeId[],
+  statements: ReadonlyMap<NodeId, Statement>,
+): Delay | undefined {
+  const differs = (id: NodeId) => listOf(statements.get(id)?.wants ?? []) !== listOf(list);
+  const otherVoters = voters.filter(differs);
+  const hasMajority = voters.length - otherVoters.length >= majority(voters.length);
+  // A list of the current voters is only recorded, so it need not wait for a node that is down or has only `join`.
+  const needed = listOf(list) === listOf(voters) ? [] : list.filter(differs);
+  const waitsFor = [...new Set([...needed, ...(hasMajority ? [] : otherVoters)])].sort();
+  if (waitsFor.length === 0) return undefined;
+  const describe = (id: NodeId) => {
+    const wants = statements.get(id)?.wants;
+    if (wants === undefined) return `${id} is not connected`;
+    return wants.length === 0 ? `${id} has no peers` : `${id} has the peers ${listOf(wants)}`;
+  };
+  const rule = 'all of them and a majority of the current voters must run with this list';
+  return { waitsFor, reason: `${rule}, but ${waitsFor.map(describe).join('; ')}` };
+}
+
+function readStatement(bytes: Uint8Array): Statement {
+  const { wants, committedIndex } = parseObject(decode(bytes) as Fields, 'the statement');
+  return { wants: parseIds(wants), committedIndex: Number(committedIndex) };
+}
+
+function readDelay(bytes: Uint8Array): Delay | undefined {
+  const delay = decode(bytes) as Fields | null;
+  if (delay === null) return undefined;
+  return { waitsFor: parseIds(delay.waitsFor), reason: parseString(delay.reason as string, 'reason') };
+}
+
+function parseIds(value: unknown): readonly NodeId[] {
+  return parseArray(value as readonly unknown[], 'nodes').map((id) => parseNodeId(id, 'node'));
+}
