@@ -6,6 +6,15 @@
  * @packageDocumentation
  */
 export type { ClientOperation, ClientTurn, ClockGuarantee, Workload } from '@synod/testing/simulation';
+export {
+  type DeployFaultKind,
+  type DeployRoundKind,
+  type DeployScript,
+  deployFaultKinds,
+  drawDeployScript,
+  parseDeployScript,
+} from './deploys/deploy-script.js';
+export { runDeploys } from './deploys/run-deploys.js';
 export type { TimedFault } from './failed-run.js';
 export { type RuntimeReport, type RuntimeRunOptions, runRuntime } from './run-runtime.js';
 export {

@@ -81,6 +81,8 @@ export class RuntimeNode {
   running: ClusterNode<unknown> | undefined;
   /** Address on which the node listens from its next start. */
   address: string;
+  /** The option `wantedVoters` of its next start, in a simulation of deploys. An empty list stands for none. */
+  peers: readonly NodeId[] | undefined;
   /** Whether the node is started with the address of a member, because it is new or has moved. */
   joins = false;
   /** Whether the node must stay down, because it has not been added yet, or was removed and switched off. */
@@ -111,6 +113,11 @@ export class RuntimeNode {
     const pace = drawMachinePace(random, cluster.options.clockDrift);
     this.machine = new Machine(id, cluster.world, random.fork('machine'), pace);
     this.#ownDisk = this.machine.disk;
+  }
+
+  /** The address under which lists of peers name the node. */
+  get firstAddress(): string {
+    return firstAddress(this.id);
   }
 
   /** Whether no process is running. */
@@ -277,6 +284,7 @@ export class RuntimeNode {
         // Later starts must do with what the node has saved.
         initialMembers: founders.includes(id) && !machine.disk.members ? first : undefined,
       }),
+      ...(this.peers && this.#optionsFor(this.peers)),
       ...(typeof engine === 'string'
         ? { engine, tuning: { timing: ticks } }
         : {
@@ -298,6 +306,17 @@ export class RuntimeNode {
     node.failed.catch((error: unknown) => this.#stopped(process, error));
     const own = opened(node);
     this.#service = this.isAlone ? undefined : workload.serve?.(node, own);
+  }
+
+  /** Returns what replaces the founders and the addresses, as an application derives it from its `peers`. */
+  #optionsFor(peers: readonly NodeId[]) {
+    const listed = Object.fromEntries(peers.map((id) => [id, { peer: firstAddress(id) }]));
+    return {
+      founders: undefined,
+      initialMembers: undefined,
+      wantedVoters: peers.length > 0 ? peers : undefined,
+      addresses: { ...listed, [this.id]: { peer: this.address } },
+    };
   }
 
   async #openPlatform(random: Random): Promise<Platform> {

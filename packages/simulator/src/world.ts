@@ -55,6 +55,12 @@ export type RuntimeRule =
   | 'leases'
   /** A change of members completes, and the voters are then the requested ones. */
   | 'members'
+  /** All nodes that take part have the same founders and the same epoch. */
+  | 'one cluster'
+  /** A list becomes the voters only if all its nodes and a majority of the former voters have stated it. */
+  | 'agreed voters'
+  /** An unchanged list does not undo a change that an operator has made. */
+  | 'lists apply once'
   /** In a healthy cluster, a broken connection causes no change of the leader. */
   | 'stable leader'
   /** When one node of a healthy cluster ends, another leads at once, and no call at the others fails. */

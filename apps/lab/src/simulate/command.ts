@@ -1,6 +1,7 @@
 /** `npm run sim`: batches of seeds, replay of a script, and the search for planted bugs, for all simulations. */
 import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
+import { deployFaultKinds } from '@synod/simulator';
 import { applicationFaultKinds } from '@synod/simulator/internal/applications';
 import { faultKinds } from '@synod/testing/simulation';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -40,7 +41,9 @@ export async function run(argv: readonly string[]): Promise<number> {
 function readFlags(argv: readonly string[]): Flags {
   const isRuntime = argv.includes('--runtime') || argv.includes('--node');
   const isApps = argv.includes('--apps');
-  const kinds: readonly string[] = isApps ? applicationFaultKinds : isRuntime ? allRuntimeFaults : faultKinds;
+  const isDeploys = argv.includes('--deploys');
+  const ofNodes = isDeploys ? deployFaultKinds : isRuntime ? allRuntimeFaults : undefined;
+  const kinds: readonly string[] = isApps ? applicationFaultKinds : (ofNodes ?? faultKinds);
   const program = new Command('npm run sim --')
     .description('runs simulated clusters under random faults and checks all rules')
     .option(
@@ -49,6 +52,7 @@ function readFlags(argv: readonly string[]): Flags {
     )
     .option('--node', "like --runtime, with etcd's keys and leases and the node's defaults")
     .option('--apps', 'simulates whole applications that use embed, connect and open; has its own --help')
+    .option('--deploys', 'simulates real nodes whose lists of peers are changed node by node')
     .option('--explore', 'explores all states of single-decree Paxos instead; has its own --help')
     .option('--engine <name>', 'engine to run: raft or paxos', oneOf(engineNames), 'raft')
     .addOption(
@@ -83,6 +87,8 @@ function readFlags(argv: readonly string[]): Flags {
       )
       .option('--log <file>', 'runs --script or the first seed, and logs all events to a file')
       .option('--record <file>', 'runs --script or the first seed, and records it for synod replay');
+  else if (isDeploys)
+    program.option('--log <file>', 'runs --script or the first seed, and logs all events to a file');
   else if (isRuntime)
     program
       .option('--misconfigured', 'also starts nodes with wrong members, disks and engines')

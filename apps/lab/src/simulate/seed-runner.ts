@@ -16,6 +16,8 @@ import { bugBank } from './bugs/bug-bank.js';
 import { paxosBugs } from './bugs/paxos-bugs.js';
 import { bugNamed, type PlantedBug } from './bugs/planted-bug.js';
 import { engineSimulation } from './engine-simulation.js';
+import { deployBugs } from './runtime/deploy-bugs.js';
+import { deploySimulation } from './runtime/deploy-simulation.js';
 import { nodeBugs } from './runtime/node-bugs.js';
 import { runtimeBugs } from './runtime/runtime-bugs.js';
 import { runtimeSimulation } from './runtime/runtime-simulation.js';
@@ -59,7 +61,7 @@ export async function runBatch(options: BatchOptions): Promise<number> {
     console.log(failureLines(explanation, verbose).join('\n'));
     console.log('repeat the reduced script, or the complete seed:');
     console.log(
-      `  ${commandFor(options, {})}${options.runtime || options.node || options.apps ? ' --log run.log' : ''} --script ${file}`,
+      `  ${commandFor(options, {})}${options.runtime || options.node || options.apps || options.deploys ? ' --log run.log' : ''} --script ${file}`,
     );
     const { ticks, duration, nodes, faults, misconfigured, product } = options;
     console.log(
@@ -76,12 +78,14 @@ export async function runBatch(options: BatchOptions): Promise<number> {
 
 /** Returns the simulation that the options select. */
 export function simulationFor(options: RunOptions): Simulation {
+  if (options.deploys) return deploySimulation(options);
   if (options.apps) return applicationSimulation(options);
   return options.runtime || options.node ? runtimeSimulation(options) : engineSimulation(options);
 }
 
 /** Returns the planted bugs of the simulation that the options select. */
-export function bugsFor({ runtime, node, apps, engine }: RunOptions): readonly PlantedBug[] {
+export function bugsFor({ runtime, node, apps, deploys, engine }: RunOptions): readonly PlantedBug[] {
+  if (deploys) return deployBugs;
   if (apps) return applicationBugs;
   if (node) return nodeBugs;
   if (runtime) return runtimeBugs;
@@ -127,11 +131,15 @@ async function runOnWorkers(
 }
 
 /** Returns the command for the same system under test, with further flags. */
-function commandFor({ runtime, node, apps, engine, transport, bug }: BatchOptions, further: object): string {
+function commandFor(
+  { runtime, node, apps, deploys, engine, transport, bug }: BatchOptions,
+  further: object,
+): string {
   const flags = Object.entries({
     runtime,
     node,
     apps,
+    deploys,
     engine: engine === 'raft' ? undefined : engine,
     transport,
     bug,

@@ -21,6 +21,7 @@ export interface RunOptions {
   readonly runtime?: boolean;
   readonly node?: boolean;
   readonly apps?: boolean;
+  readonly deploys?: boolean;
   readonly product?: 'store' | 'machine';
   readonly engine: EngineName;
   readonly nodes?: number;

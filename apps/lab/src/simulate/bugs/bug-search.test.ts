@@ -64,6 +64,16 @@ const searches: readonly [string, RunOptions, Record<string, RegExp>][] = [
     { node: true, engine: 'raft' },
     { 'introduction-ignored': /members|recovery/, 'renewal-not-recorded': /leases/ },
   ],
+  [
+    '--deploys --bugs',
+    { deploys: true, engine: 'raft' },
+    {
+      'silent-node-is-empty': /one cluster/,
+      'list-without-majority': /agreed voters/,
+      'list-without-its-nodes': /agreed voters/,
+      'list-applied-again': /lists apply once/,
+    },
+  ],
 ];
 /** Ten times what the slowest search needs, so that the speed of the machine does not decide. */
 const cpuSecondsMax = 600;

@@ -93,26 +93,28 @@ export function bugRow({ bug, run, seeds, cpuSeconds }: SearchResult, smallest?:
 }
 
 const pages: Readonly<
-  Record<EngineName | 'runtime' | 'node' | 'apps', readonly [title: string, flags: string]>
+  Record<EngineName | 'runtime' | 'node' | 'apps' | 'deploys', readonly [title: string, flags: string]>
 > = {
   raft: ['Raft', '--bugs --markdown docs/guide/raft-bugs.md'],
   paxos: ['Multi-Paxos', '--engine paxos --bugs --markdown docs/guide/paxos-bugs.md'],
   runtime: ['runtime', '--runtime --bugs --markdown FILE'],
   node: ['whole nodes', '--node --bugs --markdown FILE'],
+  deploys: ['deploys', '--deploys --bugs --markdown FILE'],
   apps: ['applications', '--apps --bugs --markdown FILE'],
 };
 
 /** Returns the text that precedes the table on its page. */
 export function pageIntroduction(
   results: readonly SearchResult[],
-  { runtime, node, apps, engine }: RunOptions,
+  { runtime, node, apps, deploys, engine }: RunOptions,
 ): string {
-  const [title, flags] = pages[apps ? 'apps' : node ? 'node' : runtime ? 'runtime' : engine];
+  const [title, flags] =
+    pages[deploys ? 'deploys' : apps ? 'apps' : node ? 'node' : runtime ? 'runtime' : engine];
   const found = results.filter(({ run }) => run !== undefined);
   const slowest = Math.max(0, ...found.map(({ cpuSeconds }) => cpuSeconds));
   return `# Planted bugs: ${title}
 
-Each row is a known bug that was put into the ${runtime || node || apps ? 'code' : 'engine'} to test whether the simulator finds it. *Seeds* is the number of
+Each row is a known bug that was put into the ${runtime || node || apps || deploys ? 'code' : 'engine'} to test whether the simulator finds it. *Seeds* is the number of
 seeds that were tried, starting at 1, until the bug violated a [rule](./simulation.md#rules). A violation counts only if
 it disappears when the same seed is run without the bug. For a few bugs, the runs have only the kinds of faults that reveal them. The last
 column gives the size of the smallest run found that still shows the bug.

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { applicationBugs } from '../applications/application-bugs.js';
 import { run as simulateCommand } from '../command.js';
+import { deployBugs } from '../runtime/deploy-bugs.js';
 import { nodeBugs } from '../runtime/node-bugs.js';
 import { runtimeBugs } from '../runtime/runtime-bugs.js';
 import { bugBank } from './bug-bank.js';
@@ -17,6 +18,7 @@ it.each([
   ['Raft', bugBank],
   ['Multi-Paxos', paxosBugs],
   ['the runtime', runtimeBugs],
+  ['deploys', deployBugs],
   ['whole nodes', nodeBugs],
   ['applications', applicationBugs],
 ])('all planted bugs of %s apply to the current source, and have unique names', async (_, bugs) => {

@@ -1,0 +1,26 @@
+/** Planted bugs in the three rules by which the voters follow `peers`. The simulation of deploys must find every one. */
+import { inNode, type PlantedBug } from '../bugs/planted-bug.js';
+
+/** All planted bugs. */
+export const deployBugs: readonly PlantedBug[] = [
+  inNode('silent-node-is-empty', 'founds a cluster although a listed node does not answer (once in Synod)', {
+    file: 'node/joining/cluster-search.ts',
+    from: 'const obstacles = new Map(problems);',
+    to: 'const obstacles = new Map(answers.length < 3 ? problems : []);',
+  }),
+  inNode('list-without-majority', 'changes the voters although most of them have another list', {
+    file: 'node/members/voter-changes.ts',
+    from: '...(hasMajority ? [] : otherVoters)',
+    to: '',
+  }),
+  inNode('list-without-its-nodes', 'changes the voters although a listed node has another list', {
+    file: 'node/members/voter-changes.ts',
+    from: '[...needed, ',
+    to: '[',
+  }),
+  inNode('list-applied-again', "compares a list with the voters, and so undoes an operator's change", {
+    file: 'node/identity/wanted-voters.ts',
+    from: 'driver.members.membership.listedVoters ?? incarnations.identity.founders',
+    to: 'votersOf(driver.members.membership)',
+  }),
+];

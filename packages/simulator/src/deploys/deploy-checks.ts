@@ -1,0 +1,98 @@
+/** Watches a cluster whose lists change: there is only one history, and the voters change only by agreement. */
+import { majority, type NodeId, type NodeIdentity, votersOf } from '@synod/core';
+import type { RuntimeCluster } from '../runtime-cluster.js';
+
+/** Returns nodes as text, whatever their order. */
+export function textOf(ids: readonly NodeId[]): string {
+  return [...ids].sort().join(' ');
+}
+
+/** The checks of one run. */
+export class DeployChecks {
+  /** The voters of the latest committed membership. */
+  voters: readonly NodeId[];
+  /** The nodes whose own disks belong to the cluster. */
+  readonly admitted = new Set<NodeId>();
+  readonly #cluster: RuntimeCluster;
+  /** For each list, the nodes that have run with it in this round. */
+  readonly #stated = new Map<string, Set<NodeId>>();
+  /** The list that took effect last, and the voters that a call of the operator asks for. */
+  #lastList: string;
+  #requested: string | undefined;
+  #first: NodeIdentity | undefined;
+
+  constructor(cluster: RuntimeCluster, founders: readonly NodeId[]) {
+    this.#cluster = cluster;
+    this.voters = founders;
+    this.#lastList = textOf(founders);
+  }
+
+  /** Whether the operator has changed the voters since the last list took effect. */
+  get isOverridden(): boolean {
+    return textOf(this.voters) !== this.#lastList;
+  }
+
+  /** Forgets the lists that no node has any more. */
+  beginRound(): void {
+    this.#stated.clear();
+    for (const { id, peers } of this.#cluster.nodes) this.noteList(id, peers ?? []);
+  }
+
+  /** Records the list with which a node is started. */
+  noteList(id: NodeId, list: readonly NodeId[]): void {
+    const key = textOf(list);
+    this.#stated.set(key, (this.#stated.get(key) ?? new Set<NodeId>()).add(id));
+  }
+
+  /** Allows one change of the voters that no list asks for. */
+  noteRequest(voters: readonly NodeId[]): void {
+    this.#requested = textOf(voters);
+  }
+
+  /** Checks the current state of all nodes. */
+  check(): void {
+    this.#checkIdentities();
+    this.#checkVoters();
+  }
+
+  #checkIdentities(): void {
+    const { nodes, world } = this.#cluster;
+    for (const { id, running, isMisconfigured } of nodes) {
+      const identity = running?.platform.storage.incarnations.identity;
+      if (identity === undefined) continue;
+      if (isMisconfigured) world.fail('one cluster', `${id} is admitted on an empty disk`);
+      this.admitted.add(id);
+      const first = this.#first ?? identity;
+      // A founder knows only the beginning of the epoch at first.
+      const [short = '', long = ''] = [first.epoch, identity.epoch].sort();
+      this.#first = long === first.epoch ? first : identity;
+      if (textOf(identity.founders) !== textOf(first.founders) || !long.startsWith(short))
+        world.fail(
+          'one cluster',
+          `${id} is in another cluster than ${first.id}: ${JSON.stringify([identity, first])}`,
+        );
+    }
+  }
+
+  #checkVoters(): void {
+    const { world } = this.#cluster;
+    const membership = this.#cluster.committedMembership();
+    const before = this.voters;
+    const voters = membership === undefined ? before : votersOf(membership);
+    const list = textOf(voters);
+    if (list === textOf(before)) return;
+    this.voters = voters;
+    const isRequested = list === this.#requested;
+    this.#requested = undefined;
+    if (isRequested) return;
+    const stating = this.#stated.get(list) ?? new Set();
+    const change = `the voters ${textOf(before)} became ${list}`;
+    const hasMajority = before.filter((id) => stating.has(id)).length >= majority(before.length);
+    if (!hasMajority || !voters.every((id) => stating.has(id)))
+      world.fail('agreed voters', `${change}, which only ${textOf([...stating])} have listed`);
+    if (list === this.#lastList)
+      world.fail('lists apply once', `${change}, which undoes the operator's change`);
+    this.#lastList = list;
+    world.reach(`${before.length} voters became ${voters.length}`);
+  }
+}

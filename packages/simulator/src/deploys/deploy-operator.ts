@@ -1,0 +1,240 @@
+/** The operator of a simulated cluster, who changes it by restarting one node after the other with another list. */
+import type { NodeId, Random } from '@synod/core';
+import { pick } from '@synod/testing/simulation';
+import { recover } from '../cluster-checks.js';
+import type { RuntimeCluster } from '../runtime-cluster.js';
+import type { RuntimeNode } from '../runtime-node.js';
+import { type DeployChecks, textOf } from './deploy-checks.js';
+import type { DeployFaultKind, DeployRoundKind } from './deploy-script.js';
+
+type List = readonly NodeId[];
+
+/** Time in which a list must take effect once it is deployed and the faults have ended, in virtual milliseconds. */
+const completionMsMax = 20_000;
+
+/** Executes the rounds of one run. */
+export class DeployOperator {
+  readonly #cluster: RuntimeCluster;
+  readonly #checks: DeployChecks;
+  readonly #faultKinds: readonly DeployFaultKind[];
+  /** The faults that have not ended yet. */
+  #faults: Promise<void>[] = [];
+  /** The list of the last finished deploy. */
+  #list: List;
+  #random: Random;
+
+  constructor(
+    cluster: RuntimeCluster,
+    checks: DeployChecks,
+    faults: readonly DeployFaultKind[],
+    random: Random,
+  ) {
+    this.#cluster = cluster;
+    this.#checks = checks;
+    this.#faultKinds = faults;
+    this.#list = checks.voters;
+    this.#random = random;
+  }
+
+  /** Starts the founders. A single one may have no list, and then no address that others know. */
+  async found(): Promise<void> {
+    const [first, ...others] = this.#nodesOf(this.#list);
+    if (first !== undefined && others.length === 0 && this.#random.chance(0.7)) {
+      first.peers = [];
+      first.address = 'ws://127.0.0.1:1';
+      first.isOff = false;
+      await first.start();
+      await this.#settle(this.#list);
+    } else {
+      await this.#roll(this.#list, this.#order(this.#list));
+      await this.#finish(this.#list);
+    }
+  }
+
+  /** Executes a round, or a plain deploy if the cluster does not allow it. */
+  async run(kind: DeployRoundKind, random: Random): Promise<void> {
+    const checks = this.#checks;
+    const { voters, isOverridden } = checks;
+    this.#random = random;
+    checks.beginRound();
+    this.#cluster.world.log('', () => `round: ${kind}`);
+    if (kind === 'manual' && voters.length > 1) return await this.#removeByHand();
+    if (kind === 'wipe' && voters.length > 1) return await this.#wipe();
+    // Every list names a voter with data. A list of empty nodes alone would found a cluster.
+    const kept = pick(random, voters);
+    const list = this.#drawList(kept);
+    const order = this.#order(list);
+    const removed = order.filter(({ id }) => !list.includes(id));
+    const stale = kind === 'stale' && voters.length > 2 ? removed[0] : undefined;
+    if (kind === 'correction' || (kind === 'rollback' && !isOverridden)) {
+      await this.#roll(list, order.slice(0, random.integer(1, order.length + 1)));
+      const next = kind === 'rollback' ? this.#list : this.#drawList(kept);
+      await this.#roll(next, this.#order(next));
+      this.#cluster.world.reach(kind);
+      return await this.#finish(next);
+    }
+    await this.#roll(
+      list,
+      order.filter((node) => node !== stale),
+      kind === 'hasty' ? removed : [],
+    );
+    // Stopping nodes too early must only be safe. If the deploy is stuck, the operator starts them again.
+    if (kind === 'hasty') {
+      await this.#cluster.world.pause(2000);
+      if (textOf(checks.voters) !== textOf(list) || !this.#isDone(list)) await this.#roll(list, removed);
+    }
+    await this.#finish(list);
+    if (stale !== undefined) this.#cluster.world.reach('stale list');
+  }
+
+  /** Draws a list of one to five nodes that differs from the last one. */
+  #drawList(kept: NodeId): List {
+    const random = this.#random;
+    const others = this.#shuffled(this.#cluster.nodes.map(({ id }) => id).filter((id) => id !== kept));
+    const isVoter = (id: NodeId) => Number(this.#checks.voters.includes(id));
+    // Most lists only grow or shrink.
+    if (random.chance(0.7)) others.sort((left, right) => isVoter(right) - isVoter(left));
+    const list = [kept, ...others.slice(0, pick(random, [0, 1, 2, 2, 2, 4, 4]))];
+    const isKnown = [this.#list, this.#checks.voters].some((known) => textOf(known) === textOf(list));
+    return isKnown ? this.#drawList(kept) : list;
+  }
+
+  /** Returns the listed nodes and those that run, in a random order, or with the empty ones first. */
+  #order(list: List): readonly RuntimeNode[] {
+    const nodes = this.#shuffled(this.#cluster.nodes.filter(({ id, isOff }) => list.includes(id) || !isOff));
+    const hasData = ({ id }: RuntimeNode) => Number(this.#checks.admitted.has(id));
+    return this.#random.chance(0.3) ? nodes.sort((left, right) => hasData(left) - hasData(right)) : nodes;
+  }
+
+  /** Restarts nodes with a list, under faults. The nodes in `stopped` are only stopped. */
+  async #roll(
+    list: List,
+    nodes: readonly RuntimeNode[],
+    stopped: readonly RuntimeNode[] = [],
+  ): Promise<void> {
+    const cluster = this.#cluster;
+    const { world } = cluster;
+    const random = this.#random;
+    world.log('', () => `deploys ${textOf(list)} to ${nodes.map(({ id }) => id).join(' ')}`);
+    cluster.members = cluster.nodes.filter(({ id, isOff }) => list.includes(id) || !isOff);
+    const empty = nodes.filter(({ id }) => !this.#checks.admitted.has(id));
+    for (const node of nodes) {
+      if (this.#faultKinds.length > 0 && random.chance(0.5))
+        this.#faults.push(this.#injectFault(pick(random, this.#faultKinds), random.fork(`${world.nowUs}`)));
+      await this.#stop(node);
+      await world.pause(pick(random, [0, 50, 500]));
+      // An empty node refuses to start with a list that does not name it.
+      if (stopped.includes(node) || (!list.includes(node.id) && !this.#checks.admitted.has(node.id)))
+        continue;
+      node.peers = list;
+      node.address = node.firstAddress;
+      node.isOff = false;
+      this.#checks.noteList(node.id, list);
+      await node.start();
+      // While all nodes with data still have their old lists, the empty ones could found a second cluster.
+      const isLastEmpty = node === empty.at(-1) && nodes.indexOf(node) === empty.length - 1;
+      await world.pause(isLastEmpty ? 1500 : pick(random, [0, 100, 400, 1200]));
+    }
+  }
+
+  async #stop(node: RuntimeNode): Promise<void> {
+    node.isOff = true;
+    await node.close();
+    node.crash();
+  }
+
+  async #injectFault(kind: DeployFaultKind, random: Random): Promise<void> {
+    const { world, network, members } = this.#cluster;
+    await world.pause(random.integer(0, 1500));
+    const leader = this.#cluster.node(this.#cluster.leader()?.node.id);
+    const node = (random.chance(0.4) ? leader : undefined) ?? pick(random, members);
+    const durationMs = pick(random, [100, 1000, 2500]);
+    world.faults.reach(kind);
+    world.log(node.id, () => `${kind} for ${durationMs} ms`);
+    if (kind === 'pause') node.machine.pauseFor(durationMs);
+    else if (kind !== 'partition') node.crash(kind === 'kill' ? 'process' : 'power');
+    const side = kind === 'partition' ? members.filter((each) => each === node || random.chance(0.3)) : [];
+    const others = this.#cluster.nodes.filter((each) => !side.includes(each));
+    const cuts = side.map(({ id }) => network.cut(id, others));
+    await world.pause(durationMs);
+    for (const heal of cuts) heal();
+    await node.start();
+  }
+
+  /** Waits for the end of the faults, and until the list has taken effect. Then stops most of the removed nodes. */
+  async #finish(list: List): Promise<void> {
+    const { world, nodes } = this.#cluster;
+    await this.#endFaults();
+    const whyNot = () => {
+      const reasons = this.#nodesOf(list).map(({ running }) => running?.status().reason);
+      return (
+        !this.#isDone(list) && `the list ${textOf(list)} is not done: ${[...new Set(reasons)].join(' | ')}`
+      );
+    };
+    await world.until('members', whyNot, completionMsMax);
+    this.#checks.check();
+    if (textOf(this.#checks.voters) !== textOf(list))
+      world.fail(
+        'members',
+        `the list ${textOf(list)} is done, but the voters are ${textOf(this.#checks.voters)}`,
+      );
+    this.#list = list;
+    const unlisted = nodes.filter(({ id }) => !list.includes(id));
+    await Promise.all(unlisted.filter(() => this.#random.chance(0.8)).map((node) => this.#stop(node)));
+    await this.#settle(list);
+  }
+
+  #isDone(list: List): boolean {
+    return this.#nodesOf(list).every(({ running }) => running?.status().wantedVoters?.state === 'done');
+  }
+
+  async #endFaults(): Promise<void> {
+    await Promise.all(this.#faults);
+    this.#faults = [];
+  }
+
+  async #settle(voters: List): Promise<void> {
+    this.#cluster.members = this.#nodesOf(voters);
+    await recover(this.#cluster);
+    this.#checks.check();
+  }
+
+  async #removeByHand(): Promise<void> {
+    const { world } = this.#cluster;
+    const removed = pick(this.#random, this.#checks.voters);
+    const voters = this.#checks.voters.filter((id) => id !== removed);
+    this.#checks.noteRequest(voters);
+    await pick(this.#random, this.#nodesOf(voters)).call(({ node }) => node.members.remove(removed));
+    await this.#settle(voters);
+    await this.#roll(this.#list, this.#order(this.#list));
+    await this.#endFaults();
+    await this.#settle(voters);
+    await world.pause(2500);
+    world.reach('manual change');
+  }
+
+  async #wipe(): Promise<void> {
+    const node = pick(this.#random, this.#nodesOf(this.#checks.voters));
+    const { machine } = node;
+    const { disk } = machine;
+    node.crash();
+    machine.insert(machine.newDisk('empty'));
+    node.isMisconfigured = true;
+    await node.start();
+    await this.#cluster.world.pause(2000);
+    node.crash();
+    machine.insert(disk);
+    node.isMisconfigured = false;
+    await node.start();
+    await this.#settle(this.#checks.voters);
+  }
+
+  #nodesOf(list: List): readonly RuntimeNode[] {
+    return this.#cluster.nodes.filter(({ id }) => list.includes(id));
+  }
+
+  #shuffled<Item>(items: readonly Item[]): Item[] {
+    const keyed = items.map((item) => ({ item, key: this.#random.float() }));
+    return keyed.sort((left, right) => left.key - right.key).map(({ item }) => item);
+  }
+}

@@ -1,0 +1,84 @@
+/** What a simulation of deploys does: the first cluster, the operator's rounds, and the faults during them. */
+import { Random } from '@synod/core';
+import { parseArray, parseChoice, parseInteger, parseKnown } from '@synod/core/toolkit';
+import { pick } from '@synod/testing/simulation';
+
+/** Faults that can happen while a list is deployed. */
+export const deployFaultKinds = ['kill', 'powerLoss', 'partition', 'pause'] as const;
+
+/** A kind of fault during a deploy. */
+export type DeployFaultKind = (typeof deployFaultKinds)[number];
+
+/** What the operator does in one round. Each round ends without faults, and with a finished deploy. */
+export type DeployRoundKind =
+  /** Deploys a new list to all nodes. */
+  | 'deploy'
+  /** The same, but a node that the list removes keeps its old list. */
+  | 'stale'
+  /** The same, but the nodes that the list removes are stopped in their turn, which may stop a majority. */
+  | 'hasty'
+  /** Deploys a new list to some or all nodes, and then the old one to all. */
+  | 'rollback'
+  /** Deploys a new list to some nodes, and then a third one to all. */
+  | 'correction'
+  /** Removes a voter by a call, and restarts the nodes with their unchanged list. */
+  | 'manual'
+  /** Starts a voter on an empty disk for a while. */
+  | 'wipe';
+
+const roundKinds: readonly [DeployRoundKind, ...DeployRoundKind[]] = [
+  'deploy',
+  'stale',
+  'hasty',
+  'rollback',
+  'correction',
+  'manual',
+  'wipe',
+];
+
+/** Everything that determines a run of {@link runDeploys}. */
+export interface DeployScript {
+  /** Seed of the machines, the network and the clients. */
+  readonly seed: number;
+  /** Number of founding members, 1 to 5. */
+  readonly nodes: number;
+  /** The rounds. Each has the seed of its lists, its order of nodes and its faults. */
+  readonly rounds: readonly { readonly kind: DeployRoundKind; readonly seed: number }[];
+  /** The kinds of faults that are injected. */
+  readonly faults: readonly DeployFaultKind[];
+}
+
+/** Draws the script of a seed. The options replace what would be drawn. */
+export function drawDeployScript(
+  seed: number,
+  options: {
+    readonly nodes?: number | undefined;
+    readonly faults?: readonly DeployFaultKind[] | undefined;
+  } = {},
+): DeployScript {
+  const random = new Random(seed).fork('deploys');
+  const nodes = pick(random, [1, 1, 1, 2, 3, 3, 3, 5]);
+  const drawRound = () => ({ kind: pick(random, roundKinds), seed: random.uint32() });
+  const rounds = Array.from({ length: random.integer(2, 4) }, drawRound);
+  const faults = deployFaultKinds.filter(() => random.chance(0.7));
+  return { seed, nodes: options.nodes ?? nodes, rounds, faults: options.faults ?? faults };
+}
+
+/**
+ * Parses a script that was written as JSON.
+ *
+ * @throws InvalidArgumentError naming the invalid field.
+ */
+export function parseDeployScript(json: string): DeployScript {
+  const script = JSON.parse(json) as DeployScript;
+  const { seed, nodes, rounds, faults } = parseKnown(script, 'script', ['seed', 'nodes', 'rounds', 'faults']);
+  return {
+    seed: parseInteger(seed, 'seed', 0),
+    nodes: parseInteger(nodes, 'nodes', 1, 5),
+    rounds: parseArray(rounds, 'rounds').map((round) => ({
+      kind: parseChoice(round.kind, 'the kind of a round', roundKinds),
+      seed: parseInteger(round.seed, 'the seed of a round', 0),
+    })),
+    faults: parseArray(faults, 'faults').map((kind) => parseChoice(kind, 'a fault', deployFaultKinds)),
+  };
+}

@@ -1,0 +1,74 @@
+/** Runs one simulation of real nodes whose lists of peers are changed node by node, under load and faults. */
+import { type EngineMessage, Random, type StateMachine } from '@synod/core';
+import { loadEngine } from '@synod/node';
+import type { RuntimeRunOptions } from '../run-runtime.js';
+import { RuntimeCluster } from '../runtime-cluster.js';
+import { historyTooLong, type RuntimeClient, type RuntimeSubject } from '../runtime-subject.js';
+import { type ScriptReport, World } from '../world.js';
+import { DeployChecks } from './deploy-checks.js';
+import { DeployOperator } from './deploy-operator.js';
+import type { DeployScript } from './deploy-script.js';
+
+/** With the two spare nodes of a cluster, the operator has seven machines. */
+const machinesWithoutSpares = 5;
+const clients = 2;
+/** Time between two checks of all nodes, in virtual milliseconds. */
+const checkMs = 50;
+
+/**
+ * Runs a script of deploys in virtual time. It checks that there is no second cluster and no lost write, that the voters
+ * change only by agreement, and that each finished deploy ends with the listed voters.
+ *
+ * @param subject - Its `engine` must be a name, and it must have no `transport`, so that the nodes have addresses.
+ * @returns The result. Violated rules are reported in it, not thrown.
+ */
+export async function runDeploys<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
+  script: DeployScript,
+  subject: RuntimeSubject<Message, State, Result>,
+  options: RuntimeRunOptions = {},
+): Promise<ScriptReport<DeployScript>> {
+  // A run cannot wait for real files.
+  await Promise.all([loadEngine('raft'), loadEngine('paxos')]);
+  const world = new World(options.log);
+  const random = new Random(script.seed);
+  const cluster = new RuntimeCluster(subject, world, random.fork('runtime'), machinesWithoutSpares);
+  cluster.haveMembersChanged = true;
+  for (const node of cluster.nodes) node.isOff = true;
+  // The id of a sole founder need not be the smallest, which decides who opens a connection.
+  const first = random.integer(0, cluster.nodes.length - script.nodes + 1);
+  const founders = cluster.nodes.slice(first, first + script.nodes).map(({ id }) => id);
+  const checks = new DeployChecks(cluster, founders);
+  const operator = new DeployOperator(cluster, checks, script.faults, random.fork('founding'));
+  const run = async () => {
+    world.spawn(checkRepeatedly(cluster, checks));
+    const working = Array.from({ length: clients }, (_, at) =>
+      work(cluster, cluster.client(at, random.fork(`client ${at}`))),
+    );
+    for (const client of working) world.spawn(client);
+    await operator.found();
+    for (const { kind, seed } of script.rounds) await operator.run(kind, new Random(seed));
+    // Later answers reveal a write that the last round has lost.
+    await world.pause(1000);
+    cluster.phase = 'over';
+    await Promise.all(working);
+    const verdict = cluster.workload.checkHistory();
+    if (verdict === historyTooLong) world.reach(verdict);
+    else if (verdict !== undefined) world.fail('history', verdict);
+  };
+  await world.runUntil(run());
+  return world.report(script, cluster.workload.answered(), 0);
+}
+
+async function checkRepeatedly({ world }: RuntimeCluster, checks: DeployChecks): Promise<never> {
+  for (;;) {
+    await world.pause(checkMs);
+    checks.check();
+  }
+}
+
+async function work({ workload, world }: RuntimeCluster, client: RuntimeClient): Promise<void> {
+  while (client.phase !== 'over') {
+    await workload.operate(client);
+    await world.pause(client.random.integer(0, 600));
+  }
+}
