@@ -58,7 +58,7 @@ export interface Etcd {
    * @throws RpcError when the cluster refuses the addition, for example because a voter is stopped.
    */
   addNode(name?: string, limits?: CallOptions): Promise<EtcdNode>;
-  /** Stops all nodes and discards the data. */
+  /** Tells the work of `client` to stop, and waits for it for about half a second. Then stops all nodes, and discards the data. */
   close(): Promise<void>;
   /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
@@ -214,7 +214,8 @@ class Cluster implements Etcd {
 
   async close(): Promise<void> {
     this.isClosed = true;
-    await this.client.close();
+    // With so short a limit, runs are told to stop at once. A test may end while one waits for a fake timer.
+    await this.client.close({ timeoutMs: 500 });
     await Promise.all(this.nodes.map((node) => node.close()));
   }
 

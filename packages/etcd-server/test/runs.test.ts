@@ -6,6 +6,7 @@ import { expect, it, vi } from 'vitest';
 import {
   channelOf,
   clients,
+  etcd,
   everySecond,
   expireLeases,
   type Link,
@@ -80,6 +81,13 @@ for (const closed of ['client', 'schedule'] as const) {
   );
 }
 
+it('closing a store in memory stops the runs of its client, without a timer', async () => {
+  using printed = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  await startRun(untilAborted, {}, etcd.client);
+  await etcd.close();
+  expect(printed.mock.calls).toMatchObject([[expect.stringContaining('told to stop'), {}]]);
+});
+
 it('a run can take and keep locks while its client closes, but nothing else waits for it', async () => {
   const client = open();
   const held: boolean[] = [];
@@ -126,6 +134,32 @@ it.each<[string, (run: ScheduledRun) => unknown, number, RegExp]>([
     error: expect.stringMatching(error),
   });
   expect(warnings).toContainEqual(expect.stringMatching(error));
+});
+
+it('the guard of a run that is given up fails from then on, also if its lease cannot be revoked', async () => {
+  const link: Link = {};
+  const hang = vi.fn((_: ScheduledRun) => new Promise(() => {}));
+  await startRun(hang, { runTimeoutMs: 1000 }, open(link));
+  link.onWritten = () => {
+    link.isCut = true;
+    return false;
+  };
+  await pass(12);
+  const admin = open();
+  const when = hang.mock.calls.map(([{ guard }]) => guard);
+  expect((await admin.schedules.status('job'))?.running).toEqual([]);
+  expect(await admin.txn({ when, write: [admin.keys('').putting('a', 1)] })).toMatchObject({
+    succeeded: false,
+  });
+  expect(warnings).not.toContainEqual(expect.stringContaining('is lost'));
+});
+
+it('each attempt that fails causes a warning, also with the same error', async () => {
+  await startRun(() => Promise.reject(new Error('no database')), { backoffLimit: 2 });
+  await pass(31);
+  expect(warnings).toEqual(
+    [/^the run/, /^attempt 2 of the run/, /^attempt 3 of the run/].map((text) => expect.stringMatching(text)),
+  );
 });
 
 it.each([
@@ -219,6 +253,19 @@ it('a process that runs the late occurrences of another expression warns', async
   ]);
 });
 
+it('a process that retries an occurrence of another expression warns', async () => {
+  const fail = () => Promise.reject(new Error('no database'));
+  const old = await open().schedule('job', everySecond, fail, { backoffLimit: 1 });
+  await pass(1.5);
+  await old.close();
+  await open().schedule('job', '@yearly', note);
+  await pass(11);
+  expect([starts, warnings.at(-1)]).toEqual([
+    [1],
+    expect.stringContaining(`late occurrences of "${everySecond}"`),
+  ]);
+});
+
 it('a pause outlasts a deploy with a new expression, and allows only triggered runs', async () => {
   const { schedules } = open();
   const old = await open().schedule('job', everySecond, note);
@@ -265,6 +312,17 @@ it('a removed schedule stays away, also when its record has expired, until a pro
   await (await admin.schedule('job', everySecond, note)).close();
   await pass(1);
   expect([starts, warnings]).toEqual([[1, 6], [expect.stringContaining('"job" was removed')]]);
+});
+
+it('a process that creates a removed schedule again does not repeat its occurrences', async () => {
+  const link = { isCut: true };
+  const admin = open();
+  await admin.schedule('job', everySecond, note);
+  await Promise.all([open(link).schedule('job', everySecond, note), pass(3.5)]);
+  await admin.schedules.remove('job');
+  link.isCut = false;
+  await pass(3);
+  expect(starts).toEqual([1, 2, 3, 4, 5, 6]);
 });
 
 it.each(['trigger', 'pause', 'resume', 'remove'] as const)('%s refuses an unknown name', async (action) => {

@@ -10,6 +10,6 @@ const invoices = await store.client.schedule('invoices', '0 3 * * *', ({ schedul
 const app = Fastify();
 app.get('/invoices', () => invoices.status());
 app.post('/invoices', () => invoices.trigger());
-app.addHook('onClose', () => store.close());
+app.addHook('onClose', () => store.close({ timeoutMs: 20_000 }));
 process.once('SIGTERM', () => void app.close());
 await app.listen({ port: Number(PORT) });

@@ -79,7 +79,10 @@ export class Shutdown {
     const { signal, timeoutMs } = parseCloseOptions(options);
     this.#hasLimit ||= timeoutMs !== undefined || signal !== undefined;
     this.#patience.limit(timeoutMs, 'the work has not ended');
-    this.#patienceWithRuns.limit(timeoutMs && noticeAfterMs(timeoutMs), 'the runs have not ended');
+    const noticeMs = timeoutMs && noticeAfterMs(timeoutMs);
+    // Not with a timer, which would never fire in a test with fake timers.
+    if (noticeMs === 0) this.#patienceWithRuns.end();
+    else this.#patienceWithRuns.limit(noticeMs, 'the runs have not ended');
     if (signal?.aborted) this.#patience.end();
     const stopListening = onAbort(signal, () => this.#patience.end());
     // Deferred, so that the listeners of the signal have run, one of which may be the caller.

@@ -40,7 +40,9 @@ export async function callWork(
   const failure = await (work.timeoutMs === undefined ? settled : abandonAfter(limit.signal, settled));
   for (const each of [scope, stopping, limit]) each.end();
   if (failure === undefined) return { outcome: 'succeeded', endedAt: Date.now() };
-  const subject = `the run of ${job.subject} for ${scheduledAt.toISOString()} has failed`;
+  // Without the attempt, the warning of a retry would be dropped as a repetition.
+  const which = attempt === 1 ? 'the run' : `attempt ${attempt} of the run`;
+  const subject = `${which} of ${job.subject} for ${scheduledAt.toISOString()} has failed`;
   job.connection.settings.workThrew(subject, failure.error);
   const error = describeThrown(failure.error).slice(0, errorLengthMax);
   return { outcome: 'failed', endedAt: Date.now(), error };

@@ -12,7 +12,7 @@ import {
   parseObject,
   timerDelayMsMax,
 } from '@synod/core/toolkit';
-import { backoffMs, type CallOptions, waitAtMost } from '../cancellation.js';
+import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { hasCode, isOutage } from '../errors.js';
 import { decodeValue } from '../keys/formats.js';
@@ -179,7 +179,8 @@ export class Scheduler implements Schedule {
     const nowMs = Date.now();
     if (record.isRemoved && this.#newSinceMs === undefined) return void this.#noteRemoval();
     this.#isRemoved = false;
-    if (modRevision === 0 || record.isRemoved) return this.#write(version, this.#newRecord(), signal);
+    if (modRevision === 0 || record.isRemoved)
+      return this.#write(version, this.#newRecord(record.doneThrough), signal);
     // The process that has started last decides, but only while it lives: a rollout can be undone by stopping it.
     const author = monitor.get(scheduleKeys.author + this.#name);
     const hasOtherAuthor = author !== undefined && author.modRevision !== this.#authoredAt;
@@ -250,7 +251,7 @@ export class Scheduler implements Schedule {
     if (revision === undefined) return;
     this.#newSinceMs = undefined;
     this.#authoredAt = revision;
-    if (record.queued.some((request) => !version.value.queued.includes(request)))
+    if (record !== version.value && record.queued.some(({ isManual }) => !isManual))
       connection.settings.warn(
         `${subject} still runs the late occurrences of ${describeTiming(version.value)}`,
         `this process has changed the expression to ${describeTiming(record)}. ${sameNameAdvice}`,
@@ -283,13 +284,14 @@ export class Scheduler implements Schedule {
     // A rare job may block its thread for long, and little is delayed if the death of its process is noticed late.
     const intervalMs = policy.timetable.intervalAt(version.value.nextAt);
     const ttlMs = this.#ttlMs ?? Math.min(Math.max(intervalMs, leaseMs.least), leaseMs.most);
-    const lease = await openLease(connection, `a run of ${subject}`, { ttlMs, signal });
+    const runSubject = `a run of ${subject}`;
+    const lease = await openLease(connection, runSubject, { ttlMs, signal });
     const start = { id: lease.id.toString(16), process: processName, startedAt: Date.now() };
     const record = started(withoutExpired(version.value, policy, start.startedAt), policy, start);
     const run = record.running.find(({ id }) => id === start.id);
     const marker = { key: Buffer.from(scheduleKeys.run + start.id), lease };
-    const done = connection.shutdown.waitFor(subject, { isRunning: true });
-    lease.hold(`a run of ${subject}`);
+    const done = connection.shutdown.waitFor(runSubject, { isRunning: true });
+    lease.hold(runSubject);
     // Not cancelled by closing: only this process can tell the others that it has not started a run that it has taken.
     const claiming = this.#job.linger(this.#persist(() => this.#write(version, record, undefined, marker)));
     const running = claiming
@@ -311,9 +313,11 @@ export class Scheduler implements Schedule {
       return await this.#job.linger(this.#persist(() => this.#end(run.id, returned)));
     }
     lease.outlivesLoss = true;
-    void lease.followKey(key, token);
+    const working = new Scope(connection.shutdown.ended);
+    void lease.followKey(key, token, { signal: working.signal });
     const done = connection.shutdown.waitForRun(subject);
     const ending = await callWork(this.#job, this.#work, run, { lease, key, token });
+    working.end();
     done();
     // Long enough for a failover, which is usual during a deploy. Without its outcome, the run would count as lost.
     await this.#job.linger(
@@ -334,7 +338,8 @@ export class Scheduler implements Schedule {
 
   /**
    * Replaces a record unless it has changed, and returns the revision of the write. If the answer is lost, a repetition
-   * learns from the marker that the write was its own.
+   * learns from the marker that the write was its own. The markers of runs that end are deleted in the same write, so that their
+   * guards fail before the next run starts.
    */
   async #write(
     old: Version,
@@ -343,10 +348,12 @@ export class Scheduler implements Schedule {
     marker?: Marker,
   ): Promise<number | undefined> {
     const key = Buffer.from(scheduleKeys.record + this.#name);
+    const ending = old.value.running.filter((run) => !record.running.includes(run));
     const request = {
       compare: [revisionIs(key, 'modRevision', old.modRevision).compare],
       success: [
         { requestPut: { key, value: recordFormat.encode(record) } },
+        ...ending.map(({ id }) => ({ requestDeleteRange: { key: Buffer.from(scheduleKeys.run + id) } })),
         ...(marker ? [{ requestPut: { key: marker.key, lease: marker.lease.id } }] : []),
       ],
       failure: marker ? [{ requestRange: { key: marker.key } }] : [],
@@ -388,8 +395,9 @@ export class Scheduler implements Schedule {
     }
   }
 
-  #newRecord(): ScheduleRecord {
-    return created(this.#own.timetable, this.#newSinceMs ?? Date.now());
+  /** @param doneThrough - That of a removed record, whose occurrences must not start again. */
+  #newRecord(doneThrough = 0): ScheduleRecord {
+    return created(this.#own.timetable, Math.max(this.#newSinceMs ?? Date.now(), doneThrough));
   }
 
   /** Returns what stands for a record that the store does not have. */

@@ -161,21 +161,22 @@ export class Lease implements Session {
 
   /**
    * Loses the lease when a key that existed at a revision is deleted. Renewals can succeed although the key or even the lease
-   * is gone (etcd#15247).
+   * is gone (etcd#15247). An owner that deletes the key itself passes a `signal`, and aborts it before.
    */
   async followKey(
     key: Uint8Array,
     revision: number,
-    { metadata, isWaiter }: Pick<WatchPlan, 'metadata'> & { readonly isWaiter?: boolean } = {},
+    options: Pick<WatchPlan, 'metadata'> & Pick<CallOptions, 'signal'> & { readonly isWaiter?: boolean } = {},
   ): Promise<void> {
-    const { signal } = this.#renewal;
+    const { metadata, isWaiter, signal = this.#renewal.signal } = options;
     if (isWaiter) await waitAtMost(shortWaitMs, signal, this.#held.promise);
     await waitAtMost(watchAfterMs, signal);
     if (signal.aborted) return;
-    await untilDeleted(this.#connection, key, revision, signal, metadata).then(
-      () => this.lose(keyDeleted),
-      (error: unknown) => this.lose(error),
+    const reason = await untilDeleted(this.#connection, key, revision, signal, metadata).then(
+      () => keyDeleted,
+      (error: unknown) => error,
     );
+    if (!signal.aborted) this.lose(reason);
   }
 
   /** Waits until the lease is lost or closed, and briefly for its revocation. Also returns when `signal` is aborted. */
