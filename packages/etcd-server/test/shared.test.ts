@@ -1,12 +1,12 @@
 /** Several calls of `embedShared` in this process. */
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, symlinkSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
-import { openSharedStore } from '../src/host/embedded-store.js';
+import { openEmbeddedStore, openSharedStore } from '../src/host/embedded-store.js';
 import { SharedLeases } from '../src/host/shared-leases.js';
 
 vi.mock('node:fs/promises', { spy: true });
@@ -61,6 +61,30 @@ it('refuses wrong options while another call runs the node', async () => {
     [{ peers: { n1: 'ws://127.0.0.1:1', n2: 'nonsense' } }, 'the address of n2'],
   ] as const)
     await expect(openSharedStore({ ...options, ...wrong })).rejects.toThrow(message);
+});
+
+it('refuses the port of a node with another directory, but not another path of its own', async () => {
+  const [production, staging] = [await newOptions(), await newOptions()];
+  await (await openSharedStore(staging)).close();
+  await using _first = await openSharedStore(production);
+  await expect(openSharedStore({ ...staging, serve: production.serve })).rejects.toThrow('a port of its own');
+  const link = join(staging.directory, 'link');
+  symlinkSync(production.directory, link, 'junction');
+  await using second = await openSharedStore({ ...production, directory: link });
+  expect(second.store).toBeUndefined();
+});
+
+it('closes its client when a node with another directory takes the port later', async () => {
+  const [production, staging] = [await newOptions(), await newOptions()];
+  // It has the directory but not the port, so the next call can only wait.
+  await using _first = await openEmbeddedStore({ id: 'n1', directory: production.directory });
+  await using waiting = await openSharedStore(production);
+  await using _other = await vi.waitFor(
+    () => openEmbeddedStore({ ...staging, serve: production.serve }),
+    patience,
+  );
+  const read = () => waiting.client.keys('k/').get('a');
+  await vi.waitFor(() => expect(read()).rejects.toMatchObject({ code: 'CLOSED' }), patience);
 });
 
 it('has one file for a process, and polls neither the port nor the directory', async () => {

@@ -37,7 +37,7 @@ export async function embed(options: EmbedOptions, limits?: CallOptions): Promis
  * with the same options. One of them runs the machine's node, and another takes it over when that process ends. Their clients
  * reach it through `serve.port`, which no other program may use.
  *
- * @throws The errors of {@link embed}, except that the port and the directory may be in use.
+ * @throws The errors of {@link embed}, except that the directory may be in use, and the port by a node with that directory.
  * @example
  * ```ts
  * const { client, close } = await embedShared({ id: 'n1', directory: 'data', serve: { port: 2379 } });

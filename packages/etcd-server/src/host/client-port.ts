@@ -12,13 +12,14 @@ import { bodyLimits, type NodeConnections, nodeConnections } from '../http/http-
 import { HttpServer } from '../http/http-server.js';
 import { type ListenAddress, reachableHost, urlOf } from '../http/listeners.js';
 import { RestError, startingError } from '../http/rest-errors.js';
-import { type HttpHandler, type HttpRoute, route } from '../http/routes.js';
+import { type HttpHandler, type HttpRoute, json, route } from '../http/routes.js';
 import { type CallInterceptor, deferredServices } from '../services/call-gate.js';
 import { probeRoutes } from '../services/probes.js';
 import { sizeLimits } from '../settings.js';
 import { ClientProtocols, type ClientProtocolsOptions } from '../wire/client-protocols.js';
 import type { Callers } from '../wire/server-call.js';
 import { callersOf } from './callers.js';
+import { directoryIdOf, directoryPath } from './port-owner.js';
 import { callOf, RootLogin, throwAsRestError } from './root-login.js';
 import type { StoreObserver } from './store-observer.js';
 
@@ -33,6 +34,8 @@ export interface ClientPortOptions {
   readonly security: ClientPortSecurity;
   /** The program's setting of that name. Default `false`. */
   readonly catchesUpFirst?: boolean | undefined;
+  /** The directory of an embedded node, which `embedShared` compares with its own. Default: the port does not name one. */
+  readonly directory?: string;
   /** Routes in addition to those of etcd and of the observer. */
   readonly routes?: readonly HttpRoute[];
   /** Extends the observer's interceptor of calls, for traces. */
@@ -94,6 +97,7 @@ export class ClientPort {
       ...(settings.servesJson ? this.#jsonRoutes() : []),
       ...probeRoutes(() => this.#opened().server.backend),
       ...(observer?.keyRoutes() ?? []).map((each) => options.wrapKeyRoute?.(each) ?? each),
+      ...(options.directory === undefined ? [] : [directoryRoute(options.directory)]),
       ...(options.routes ?? []),
       ...(observer?.routes() ?? []),
     ].map((each) => ({ ...each, handler: this.#guard(each) }));
@@ -265,4 +269,10 @@ export class ClientPort {
       return await checked(request, outgoing);
     };
   }
+}
+
+function directoryRoute(directory: string): HttpRoute {
+  return route('GET', directoryPath, 'anyone', async () =>
+    json({ directory: await directoryIdOf(directory) }),
+  );
 }

@@ -115,7 +115,7 @@ async function openStore(
   const port =
     serve === undefined || Port === undefined
       ? undefined
-      : new Port(id, settings, parseServe(serve, id), observer);
+      : new Port(id, settings, { ...parseServe(serve, id), directory: options.directory }, observer);
   const host = new StoreHost({ id, settings, observer, port });
   let direct: DirectStore | undefined;
   const channel = directChannel(`the embedded node ${id}`, () => direct, countCalls(observer.traffic, true));

@@ -3,24 +3,24 @@
  * directory decide who does. Every client uses that port, so its leases do not end when the node moves.
  */
 import { once } from 'node:events';
-import { readdir } from 'node:fs/promises';
 import { connect as connectTcp, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { describeThrown, parseInteger } from '@synod/core/toolkit';
-import type { CloseOptions } from '@synod/etcd-client';
+import type { Client, CloseOptions } from '@synod/etcd-client';
 import { createClient, openChannels } from '@synod/etcd-client/wire';
 import type { NodeSettings } from '@synod/node';
 import { warn } from '@synod/node/internal';
 import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '../embed-types.js';
 import { ListenError } from '../http/listeners.js';
+import { askPortOwner, type PortOwner } from './port-owner.js';
 import { SharedLeases } from './shared-leases.js';
 import { checkForTakeover, copyOptions } from './shared-options.js';
 
 /** Pauses before a process looks for the node again, in milliseconds. They double from `first` to `usual`. */
 const pauseMs = { first: 10, usual: 250, afterFailure: 5000 };
-/** How long the process that has the port may take to create its first file, in milliseconds. */
-const firstFileMsMax = 30_000;
+/** How long the process that has the port may take to name its directory, in milliseconds. */
+const answerMsMax = 30_000;
 /** One for all calls, so that a process leaves only one file, however often it opens and closes. */
 let ownLeases: SharedLeases | undefined;
 
@@ -48,20 +48,18 @@ export async function shareStore(
     openStore(options, limit).catch((error: unknown) => (isTaken(error) ? undefined : Promise.reject(error)));
   let store = await tryOpen(starting);
   if (store === undefined) await checkForTakeover(options, settings);
-  const endMs = performance.now() + firstFileMsMax;
+  const endMs = performance.now() + answerMsMax;
   // Otherwise the client would use the store of another application, until that one stops.
-  while (store === undefined) {
-    const isShared = !(await isUnused(options.directory));
+  for (let before: PortOwner | undefined; store === undefined; ) {
+    const owner = await askPortOwner(host, port, options.directory, starting);
     starting?.throwIfAborted();
-    if (isShared) break;
-    if (performance.now() > endMs)
-      throw new InvalidArgumentError(
-        `serve.port ${port} is in use, but not by a node with the directory ${options.directory}: give each application a port of its own`,
-      );
-    await pause(pauseMs.usual);
-    const socket = await tryConnect(host, port);
-    socket?.destroy();
-    if (socket === undefined) store = await tryOpen(starting);
+    // If the port is free and the node cannot be opened, another process has the directory, and this one waits for it.
+    if (owner === 'same directory' || (owner === 'nobody' && before === 'nobody')) break;
+    if (owner === 'other' || performance.now() > endMs)
+      throw new InvalidArgumentError(describeOtherOwner(options));
+    if (owner === 'nobody') store = await tryOpen(starting);
+    else await pause(pauseMs.usual);
+    before = owner;
   }
   await leases.register(options.directory);
   // The caller may have stopped waiting, and could then never close the node.
@@ -72,7 +70,10 @@ export async function shareStore(
       try {
         if (store !== undefined) await Promise.race([store.failed, once(signal, 'abort')]);
         else {
-          const connectedMs = await stayConnected(host, port, signal);
+          const owner = await askPortOwner(host, port, options.directory, signal);
+          if (owner === 'other') return await leaveOtherStore(client, options);
+          const connectedMs =
+            owner === 'same directory' ? await stayConnected(host, port, signal) : undefined;
           if (connectedMs === undefined) store = await tryOpen(signal);
           else if (connectedMs > pauseMs.usual) delayMs = pauseMs.first;
         }
@@ -122,11 +123,13 @@ function isTaken(error: unknown): boolean {
   return isSynodError(error) && error.code === 'STORAGE_LOCKED';
 }
 
-async function isUnused(directory: string): Promise<boolean> {
-  return await readdir(directory).then(
-    (names) => names.length === 0,
-    (error: unknown) => Object(error).code === 'ENOENT',
-  );
+async function leaveOtherStore(client: Client, options: EmbedOptions): Promise<void> {
+  warn(`this process closes its client, because ${describeOtherOwner(options)}`);
+  await client.close({ timeoutMs: 0 });
+}
+
+function describeOtherOwner({ serve, directory }: EmbedOptions): string {
+  return `serve.port ${serve?.port} is in use, but not by a node with the directory ${directory}: give each application a port of its own`;
 }
 
 /** Holds a connection to the node until it ends. Returns how many milliseconds it lasted, or `undefined` if nothing listens. */
