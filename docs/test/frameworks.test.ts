@@ -1,5 +1,7 @@
 /** Installs NestJS, Fastify, Next.js and pm2 in a temporary directory, and runs their examples with the built packages. */
+import { once } from 'node:events';
 import * as fs from 'node:fs';
+import { request } from 'node:http';
 import { join } from 'node:path';
 import {
   cleanUp,
@@ -22,19 +24,42 @@ beforeAll(async () => {
   await new Subprocess(install, { cwd: root }).result();
   for (const file of ['nestjs/invoices.service.ts', 'nextjs/instrumentation.js', 'pm2/server.js'])
     edit(file, '0 3 * * *', '* * * * * *');
+  const flags = '--strict --experimentalDecorators --emitDecoratorMetadata --module nodenext --skipLibCheck';
+  await start('nestjs', `tsc main.ts invoices.service.spec.ts ${flags}`).result();
 });
 afterEach(killSubprocesses);
 afterAll(cleanUp);
 
+it('NestJS: a unit test of the service opens no store', async () => {
+  const before = fs.readdirSync(join(root, 'nestjs'));
+  const jest = start('nestjs', 'jest spec.js', { NODE_OPTIONS: '--experimental-vm-modules' });
+  await jest.result();
+  expect(jest.output).toContain('1 passed');
+  expect(fs.readdirSync(join(root, 'nestjs'))).toEqual(before);
+});
+
+it('NestJS: a request that is under way at SIGTERM can still use the store', async () => {
+  const port = await reservePorts();
+  const server = start('nestjs', 'node main.js', { ID: 'single', PORT: String(port) });
+  const url = `http://127.0.0.1:${port}/invoices`;
+  await eventually(() => fetch(url, { method: 'POST' }));
+  const headers = { 'content-type': 'application/json', expect: '100-continue' };
+  const slow = request(url, { method: 'POST', headers, agent: false });
+  await once(slow, 'continue');
+  const stopped = server.stop('SIGTERM');
+  // The port is closed after `onModuleDestroy`.
+  await eventually(() => expect(fetch(url)).rejects.toThrow());
+  const [response] = await once(slow.end('{}'), 'response');
+  expect(response.resume().statusCode).toBe(201);
+  await stopped;
+  expect(server.stderr).toBe('');
+});
+
 it('NestJS: three instances run each occurrence once through a rolling restart', async () => {
-  await start(
-    'nestjs',
-    'tsc main.ts --strict --experimentalDecorators --module nodenext --skipLibCheck',
-  ).result();
   const ids = ['n1', 'n2', 'n3'];
   const port = await reservePorts(3);
   const PEERS = JSON.stringify(Object.fromEntries(ids.map((id, at) => [id, `ws://127.0.0.1:${port + at}`])));
-  const instance = (ID: string) => start('nestjs', 'node main.js', { ID, PEERS });
+  const instance = (ID: string) => start('nestjs', 'node main.js', { ID, PEERS, PORT: '0' });
   const all = ids.map(instance);
   const output = () => all.map(({ stdout }) => stdout).join();
   await expectMoreRuns(output);

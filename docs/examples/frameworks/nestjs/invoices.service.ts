@@ -1,15 +1,26 @@
 import { Injectable } from '@nestjs/common';
-import { embed } from 'synod';
+import { type EmbeddedStore, embed, type Schedule } from 'synod';
 
 const { ID: id = 'n1', PEERS, SYNOD_TOKEN: token } = process.env;
 
 @Injectable()
 export class InvoicesService {
-  private readonly store = embed({ id, directory: `data/${id}`, peers: PEERS && JSON.parse(PEERS), token });
-  onModuleDestroy = async () => (await this.store).close();
+  private store?: EmbeddedStore;
+  schedule?: Schedule;
 
   async onApplicationBootstrap() {
-    await (await this.store).client.schedule('invoices', '0 3 * * *', (run) => this.send(run.scheduledAt));
+    this.store = await embed({ id, directory: `data/${id}`, peers: PEERS && JSON.parse(PEERS), token });
+    this.schedule = await this.store.client.schedule('invoices', '0 3 * * *', (run) =>
+      this.send(run.scheduledAt),
+    );
+  }
+
+  async onModuleDestroy() {
+    await this.schedule?.close({ timeoutMs: 20_000 });
+  }
+
+  async onApplicationShutdown() {
+    await this.store?.close({ timeoutMs: 1000 });
   }
 
   async send(day: Date) {

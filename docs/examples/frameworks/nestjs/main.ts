@@ -1,9 +1,24 @@
-import { Module } from '@nestjs/common';
+import { Controller, Module, Post } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { InvoicesService } from './invoices.service.js';
 
-@Module({ providers: [InvoicesService] })
+@Controller('invoices')
+class InvoicesController {
+  private readonly invoices: InvoicesService;
+
+  constructor(invoices: InvoicesService) {
+    this.invoices = invoices;
+  }
+
+  @Post()
+  async sendNow() {
+    await this.invoices.schedule?.trigger();
+  }
+}
+
+@Module({ controllers: [InvoicesController], providers: [InvoicesService] })
 class AppModule {}
 
-const app = await NestFactory.createApplicationContext(AppModule);
+const app = await NestFactory.create(AppModule);
 app.enableShutdownHooks();
+await app.listen(process.env.PORT ?? 3000, '127.0.0.1');
