@@ -71,7 +71,7 @@ export type RuntimeRule =
   | 'one holder'
   /** Fencing tokens grow, and a guarded write is applied only while its lock is held. */
   | 'fencing'
-  /** No occurrence of a schedule starts twice, or is left out without a record. The record does not grow. */
+  /** No occurrence of a schedule starts twice, is left out without a record, or succeeds when cut short. The record does not grow. */
   | 'schedules'
   /** A write applies at most once, and never after it failed without effect. Commands apply exactly once, in order. */
   | 'writes'

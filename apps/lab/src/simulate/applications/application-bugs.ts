@@ -133,6 +133,15 @@ const bugs: readonly PlantedBug[] = [
     from: 'lost !== undefined',
     to: 'false',
   }),
+  inStore(
+    'stopped-run-succeeds',
+    'records a run that a shutdown has cut short as succeeded (once in Synod)',
+    {
+      file: 'etcd-client/jobs/schedule-run.ts',
+      from: 'return stopping.aborted ? { error: describeStop(stopping) } : undefined;',
+      to: 'return undefined;',
+    },
+  ),
   inStore('runs-overlap', 'starts a run before the previous one has ended', {
     file: 'etcd-client/jobs/schedule-record.ts',
     from: 'limits.running : 1',
@@ -230,6 +239,7 @@ export const applicationBugs = withFaults(bugs, undefined, {
   'earlier-leases-kept': ['kill'],
   'ready-without-progress': ['hungDisk'],
   'dead-run-blocks': ['kill', 'powerLoss'],
+  'stopped-run-succeeds': ['shutdown'],
   'leaves-while-working': ['shutdown'],
   'stale-watch-silent': ['isolate', 'hungDisk'],
 });

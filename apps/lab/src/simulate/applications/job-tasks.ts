@@ -24,12 +24,19 @@ export function scheduleTask(stage: Stage, writes: Writes, { ttlMs }: Habits): T
   const { world, history } = stage.deployment;
   const catchupWindowMs = pick(stage.random, [3000, 600_000]);
   const started = new Set<number>();
+  const cutShort = new Set<number>();
   history.listeners.push(({ key, value = '' }, previous) => {
     if (key !== 'synod/schedules/tick' || previous?.value === undefined) return;
     const before: Record = JSON.parse(previous.value);
     const after: Record = JSON.parse(value);
     const problem = findGap(before, after, started, catchupWindowMs);
     if (problem !== undefined) world.fail('schedules', problem);
+    for (const { scheduledAt, outcome } of after.recent)
+      if (outcome === 'succeeded' && cutShort.has(scheduledAt))
+        world.fail(
+          'schedules',
+          `the run for ${scheduledAt} is recorded as succeeded, but a shutdown has cut it short`,
+        );
     if (value.length > recordBytesMax)
       world.fail('schedules', `the record has grown to ${value.length} bytes`);
     if (after.recent[0] !== undefined) world.reach(`run ${after.recent[0].outcome}`);
@@ -46,11 +53,32 @@ export function scheduleTask(stage: Stage, writes: Writes, { ttlMs }: Habits): T
       started.add(atMs);
       if (stage.deployment.outages > 0) throw new Error('the database is down');
       await tasks.pause(pick(random, [1, 100, 500]));
+      if (tasks.signal.aborted && !(await finishSlowly(tasks, run))) {
+        world.reach('run cut short');
+        return void cutShort.add(atMs);
+      }
       if (await writeUnder(tasks, client, writes, run, 'ticks/')) hasRun();
     };
     const options = { ttlMs, catchupWindowMs };
-    start(tasks, client.schedule('tick', '* * * * * *', work, options));
+    const starting = client.schedule('tick', '* * * * * *', work, options);
+    start(tasks, starting);
+    // As a framework does that closes the schedule before the store.
+    if (random.chance(0.5))
+      void Promise.all([starting, process.stopping]).then(
+        ([schedule]) => schedule.close({ timeoutMs: 600 }),
+        () => undefined,
+      );
   };
+}
+
+/**
+ * Continues a run in a process that shuts down. Returns `false` if the shutdown tells it to stop. A run that loses its lease
+ * throws instead, as the guide demands.
+ */
+async function finishSlowly(tasks: Tasks, { signal }: ScheduledRun): Promise<boolean> {
+  await sleep(tasks.random.integer(0, 1500), undefined, { signal }).catch(() => undefined);
+  if (Object(signal.reason).code === 'SESSION_LOST') throw signal.reason;
+  return !signal.aborted;
 }
 
 /** Each occurrence that a change of the record takes from those to do must have started, or be recorded as missed or lost. */
