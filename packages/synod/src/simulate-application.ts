@@ -2,8 +2,14 @@
 import { InvalidArgumentError } from '@synod/core';
 import { describeThrown, parseChoice, parseFunction, parseInteger, parseKnown } from '@synod/core/toolkit';
 import { type Client, connect } from '@synod/etcd-client';
-import type { Application, ApplicationScript, Stage } from '@synod/simulator/internal/applications';
+import type {
+  Application,
+  ApplicationReport,
+  ApplicationScript,
+  Stage,
+} from '@synod/simulator/internal/applications';
 import { importSimulator, parseSeeds, type SimulateOptions } from './machine/simulate.js';
+import { SimulatedJobs } from './simulated-jobs.js';
 
 /** What a simulated process knows about itself. */
 export interface SimulatedProcess<Shared> {
@@ -43,9 +49,14 @@ export interface ApplicationSimulation {
   readonly virtualSeconds: number;
 }
 
+/** Time limit of `close` at a shutdown, in milliseconds. A process must end within a minute. */
+const closeMsMax = 50_000;
+
 /**
  * Runs an application as four processes on a real store, in virtual time. The processes are killed, paused, cut off and
  * shut down, their disks hang or fill up, and an operator revokes their leases. The same seed gives the same run.
+ *
+ * A rare schedule runs every two seconds instead, with the times of its next occurrences. A job that never succeeds fails the run.
  *
  * While a run lasts, timers, clocks and random numbers are simulated for these processes. Real I/O throws, so fake your
  * database in `shared`, and import all modules before. Needs `npm install --save-dev @synod/simulator`.
@@ -85,6 +96,7 @@ export async function simulateApplication<Shared = undefined>(
 
   const run = async (script: ApplicationScript, log?: (line: string) => void) => {
     const shared = options.shared?.() as Shared;
+    const jobs = new SimulatedJobs(simulator.startOfRunMs);
     const createApplication =
       ({ deployment, holders }: Stage): Application =>
       async (process) => {
@@ -94,22 +106,18 @@ export async function simulateApplication<Shared = undefined>(
         const client = store?.client ?? connect(deployment.endpointsOf(host));
         const { signal } = shutdown;
         const work = async () =>
-          await application(holders.watch(process, client), { id: host.id, signal, shared });
+          await application(jobs.watch(holders.watch(process, client)), { id: host.id, signal, shared });
         const unlessClosed = (error: unknown) => signal.aborted || Promise.reject(error);
         await Promise.all([
           work().catch(unlessClosed),
-          process.stopping.then(() => (store ?? client).close()),
+          process.stopping.then(() => (store ?? client).close({ timeoutMs: closeMsMax })),
         ]);
       };
     const calmMs = simulator.progressMsOf(script);
     const report = await simulator.runApplications(script, { engine, createApplication, calmMs, log });
-    try {
-      if (report.finding === undefined) await options.check?.(shared);
-      return report;
-    } catch (error) {
-      const finding = { rule: 'user check', message: describeThrown(error), atMs: report.virtualMs } as const;
-      return { ...report, finding };
-    }
+    return report.finding === undefined
+      ? await checkEnd(report, jobs, () => options.check?.(shared))
+      : report;
   };
 
   const total = { runs: 0, faults: 0, virtualSeconds: 0 };
@@ -134,4 +142,21 @@ export async function simulateApplication<Shared = undefined>(
     total.virtualSeconds += report.virtualMs / 1000;
   }
   return total;
+}
+
+/** Adds what is wrong at the end of a run to its report. */
+async function checkEnd(
+  report: ApplicationReport,
+  jobs: SimulatedJobs,
+  check: () => unknown,
+): Promise<ApplicationReport> {
+  const atMs = report.virtualMs;
+  const untested = jobs.findUntested();
+  if (untested !== undefined) return { ...report, finding: { rule: 'progress', message: untested, atMs } };
+  try {
+    await check();
+    return report;
+  } catch (error) {
+    return { ...report, finding: { rule: 'user check', message: describeThrown(error), atMs } };
+  }
 }

@@ -19,7 +19,7 @@ type Callback = (...args: unknown[]) => void;
 type Simulated = (process: Process, ...args: never[]) => unknown;
 
 /** The time of day at the start of every run: 2027-01-15. */
-const startOfRunMs = 1.8e12;
+export const startOfRunMs = 1.8e12;
 const simulatedPid = 10_000;
 
 /** The replacements of one run. */

@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 export type { Application } from './deployment.js';
+export { startOfRunMs } from './globals.js';
 export type { Process } from './host.js';
 export { freshMs, type Outcome } from './progress.js';
 export * from './run-applications.js';

@@ -182,6 +182,28 @@ it("a user's job that ignores its token fails when its process is paused", async
   );
 });
 
+const quickScript = JSON.stringify(scriptOf('store', []));
+
+it("a user's nightly job runs, each time for another night", async () => {
+  const nights: string[] = [];
+  const work = ({ scheduledAt }: synod.ScheduledRun) => nights.push(scheduledAt.toISOString());
+  await simulateApplication((client) => client.schedule('invoices', '0 3 * * *', work), {
+    script: quickScript,
+  });
+  expect(nights.slice(0, 2)).toEqual(['2027-01-16T03:00:00.000Z', '2027-01-17T03:00:00.000Z']);
+});
+
+it.each<[string, (client: synod.Client, work: () => never) => unknown]>([
+  ['the schedule "invoices"', (client, work) => client.schedule('invoices', '0 3 * * *', work)],
+  ['the leader of "invoices"', (client, work) => client.lead('invoices', work)],
+])('a run fails if %s always throws', async (subject, start) => {
+  const work = () => {
+    throw new Error('no such table');
+  };
+  const simulation = simulateApplication((client) => start(client, work), { script: quickScript });
+  await expect(simulation).rejects.toThrow(`${subject} has never succeeded: no such table`);
+});
+
 it.each([
   ['a file', () => readFileSync(import.meta.filename)],
   ['a request', () => fetch('http://127.0.0.1:1')],

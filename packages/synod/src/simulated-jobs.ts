@@ -1,0 +1,119 @@
+/** The jobs of a user's application in one simulated run: makes rare schedules fire, and finds jobs that never succeed. */
+import { describeThrown } from '@synod/core/toolkit';
+import type { Client, ScheduledRun } from '@synod/etcd-client';
+import { Timetable } from '@synod/etcd-client/wire';
+
+/** What has become of the calls of a job's work, in all processes. */
+interface Calls {
+  hasSucceeded: boolean;
+  /** Why the latest call has not succeeded; `undefined` if none has ended. */
+  failure: string | undefined;
+}
+
+/** What takes the place of a rare schedule. */
+const frequent = { expression: '*/2 * * * * *', intervalMs: 2000 };
+/** A schedule is rare unless it has this many occurrences in the first seconds, in which most faults happen. */
+const rare = { occurrences: 3, withinMs: 15_000 };
+
+/** The jobs of all processes of one run. */
+export class SimulatedJobs {
+  readonly #startMs: number;
+  readonly #calls = new Map<string, Calls>();
+
+  /** @param startMs - The time of day at which the run starts. */
+  constructor(startMs: number) {
+    this.#startMs = startMs;
+  }
+
+  /** Returns a client whose jobs are followed. */
+  watch(client: Client): Client {
+    return {
+      ...client,
+      schedule: async (name, expression, work, options) => {
+        const timetable = new Timetable({ expression, timeZone: options?.timeZone ?? 'UTC' });
+        const isRare = this.#occurrence(timetable, rare.occurrences) > this.#startMs + rare.withinMs;
+        const calls = this.#callsOf(`the schedule ${JSON.stringify(name)}`);
+        const followed = (run: ScheduledRun) =>
+          followRun(calls, run.signal, () => work(isRare ? this.#asOccurrence(timetable, run) : run));
+        return await client.schedule(name, isRare ? frequent.expression : expression, followed, options);
+      },
+      lead: (name, work, options) =>
+        client.lead(
+          name,
+          (lock) => this.#followOwner(`the leader of ${JSON.stringify(name)}`, lock.signal, () => work(lock)),
+          options,
+        ),
+      share: (name, parts, work, options) =>
+        client.share(
+          name,
+          parts,
+          (part, ownership) =>
+            this.#followOwner(`the share ${JSON.stringify(name)}`, ownership.signal, () =>
+              work(part, ownership),
+            ),
+          options,
+        ),
+    };
+  }
+
+  /** Describes a job that has never succeeded, if there is one. */
+  findUntested(): string | undefined {
+    for (const [subject, { hasSucceeded, failure }] of this.#calls)
+      if (!hasSucceeded)
+        return `${subject} has never succeeded: ${failure ?? 'no call of its work has ended'}`;
+    return undefined;
+  }
+
+  /** Gives the nth run the time of the nth real occurrence, so that the runs of a nightly job are for different days. */
+  #asOccurrence(timetable: Timetable, run: ScheduledRun): ScheduledRun {
+    if (run.isManual) return run;
+    const number = Math.round((run.scheduledAt.getTime() - this.#startMs) / frequent.intervalMs);
+    const timeMs = this.#occurrence(timetable, number);
+    return timeMs === Infinity ? run : Object.create(run, { scheduledAt: { value: new Date(timeMs) } });
+  }
+
+  /** Returns the time of an occurrence, counted from 1 since the start; infinite if there are fewer. */
+  #occurrence(timetable: Timetable, number: number): number {
+    let timeMs = this.#startMs;
+    for (let count = 0; count < number && timeMs < Infinity; count++)
+      timeMs = timetable.after(timeMs) ?? Infinity;
+    return timeMs;
+  }
+
+  /** Work that lasts until it is told to stop has succeeded, however it then ends. */
+  async #followOwner<Value>(
+    subject: string,
+    signal: AbortSignal,
+    work: () => Value,
+  ): Promise<Awaited<Value>> {
+    const calls = this.#callsOf(subject);
+    try {
+      const value = await work();
+      calls.hasSucceeded = true;
+      return value;
+    } catch (error) {
+      calls.hasSucceeded ||= signal.aborted;
+      calls.failure = describeThrown(error);
+      throw error;
+    }
+  }
+
+  #callsOf(subject: string): Calls {
+    const calls = this.#calls.get(subject) ?? { hasSucceeded: false, failure: undefined };
+    this.#calls.set(subject, calls);
+    return calls;
+  }
+}
+
+/** A run has succeeded if it returns before it is told to stop. */
+async function followRun(calls: Calls, signal: AbortSignal, work: () => unknown): Promise<void> {
+  try {
+    await work();
+    calls.hasSucceeded ||= !signal.aborted;
+  } catch (error) {
+    if (!signal.aborted) calls.failure = describeThrown(error);
+    throw error;
+  } finally {
+    if (signal.aborted) calls.failure ??= `it was told to stop, because ${describeThrown(signal.reason)}`;
+  }
+}
