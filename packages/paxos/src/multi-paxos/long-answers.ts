@@ -2,21 +2,8 @@
  * Answers with many bytes of values, which may take long on a slow link. Requests for votes and for decisions are repeated
  * at every heartbeat. If each copy got the same long answer, the copies would fill the link faster than it empties.
  */
-import type { LogIndex, NodeId, Term } from '@synod/core';
-import type { PaxosState } from './state.js';
-
-/** A request for the values from a slot on. */
-export interface ValuesRequest {
-  readonly from: NodeId;
-  /** The ballot of a request for votes; 0 for a request for decisions. */
-  readonly ballot: Term;
-  readonly slot: LogIndex;
-}
-
-/** A request whose answer is not repeated before a tick. */
-export interface LongAnswer extends ValuesRequest {
-  readonly untilTick: number;
-}
+import type { NodeId } from '@synod/core';
+import type { PaxosState, ValuesRequest } from './state.js';
 
 /** The rate that is assumed for a slow link. With ticks of 50 ms, it is 1.3 Mbit/s. */
 const bytesPerTick = 8 * 1024;

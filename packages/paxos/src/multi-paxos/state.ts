@@ -5,7 +5,6 @@
 import type { LogIndex, NodeId, ProposedCommand, Term } from '@synod/core';
 import type { EngineState } from '@synod/core/engine-parts';
 import type { QuorumSystem } from '../quorum-system.js';
-import type { LongAnswer } from './long-answers.js';
 import type { MultiPaxosMessage, Vote } from './messages.js';
 import type { MultiPaxosSettings } from './options.js';
 import type { Progress } from './progress.js';
@@ -61,6 +60,19 @@ export interface Proposer {
 export interface QueuedValue extends ProposedCommand {
   /** `undefined` for commands, so that they can be queued without copying them. */
   readonly kind?: 'membership';
+}
+
+/** A request for the values from a slot on. */
+export interface ValuesRequest {
+  readonly from: NodeId;
+  /** The ballot of a request for votes; 0 for a request for decisions. */
+  readonly ballot: Term;
+  readonly slot: LogIndex;
+}
+
+/** A request whose answer is not repeated before a tick. */
+export interface LongAnswer extends ValuesRequest {
+  readonly untilTick: number;
 }
 
 /** The complete state of a Multi-Paxos node. */
