@@ -79,6 +79,7 @@ const tasks = [
   },
   section('Deploy a cluster', [
     guide('Running a cluster', 'running-a-cluster'),
+    guide('Grow, shrink, move and replace', 'members'),
     guide('Docker, systemd and Kubernetes', 'deployment'),
     guide('Operate the StatefulSet', 'statefulset'),
     guide('Production checklist', 'production-checklist'),
@@ -89,7 +90,6 @@ const tasks = [
     page('Commands and REST API', '/packages/cluster'),
     guide('Backup and restore', 'backup'),
     guide('Disaster recovery', 'disaster-recovery'),
-    guide('Replace a node', 'replace-a-node'),
     guide('Lost disks, copies and epochs', 'epochs'),
     guide('Denial-of-service protection', 'attacks'),
   ]),

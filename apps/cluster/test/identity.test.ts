@@ -148,6 +148,21 @@ describe('a list of peers', () => {
   });
 });
 
+describe.each(['raft', 'paxos'])('nodes of %s whose addresses have all changed', (engine) => {
+  it('find each other through the client address in --join, which does not answer at first', async () => {
+    await put(await Promise.all(ids.map((id) => urlOf(start(id, engine)))), 'before');
+    await Promise.all(ids.map(stop));
+    const first = await reservePorts(6);
+    const urls: string[] = [];
+    for (const [at, id] of ids.entries()) {
+      const listen = ['--listen', `127.0.0.1:${first + at}`, '--client-listen', `127.0.0.1:${first + 3 + at}`];
+      const own = ['--id', id, '--data', path.join(data, id), ...listen];
+      urls.push(await urlOf(new Program(['node', ...own, '--join', `http://127.0.0.1:${first + 5}`])));
+    }
+    for (const url of urls) await put([url], 'after');
+  });
+});
+
 describe('nodes that join at the same time', () => {
   it('all become members', async () => {
     const url = await urlOf(start('n1', 'raft', { peers: ['n1'] }));

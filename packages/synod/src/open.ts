@@ -14,7 +14,7 @@ import type { OpenOptions } from './node/open-machine.js';
  * `token` or `tls`, TransportListenError when the port is in use,
  * StorageLockedError when another process uses the directory, and a SynodError with the code
  * `IDENTITY_MISMATCH` when the directory belongs to another node or cluster, or `JOIN_FAILED` when the address in `join`
- * does not answer within 15 seconds.
+ * does not answer a new node within 15 seconds.
  *
  * @example The founding members of a cluster.
  * ```ts

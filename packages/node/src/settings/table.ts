@@ -145,7 +145,7 @@ export const programSettings = {
   peers: text('ID=ws://HOST:PORT,…', { option: 'peers' }),
   /** With `--id`: client addresses of the nodes, to direct clients to the leader. */
   clientUrls: text('ID=http://HOST:PORT,…'),
-  /** With `--id`: address of a node or gateway of the running cluster to join. Replaces `--cluster` and `--peers`. */
+  /** With `--id`: address of a node or gateway of the cluster to join; only a hint after the first start. Replaces `--cluster` and `--peers`. */
   join: text('URL', { option: 'join' }),
   /** Host name or address at which other nodes reach this machine. */
   advertise: text('HOST', { option: 'address', needs: ['join'] }),

@@ -1,13 +1,13 @@
-/** The guide "Replace a node": its commands and its program run against real clusters. Only the addresses are changed. */
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+/** The guide "Grow, shrink, move and replace": its commands and its programs run against real clusters. Only the addresses are changed. */
+import { copyFile, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, reserveAddress, reservePorts, Subprocess } from '@synod/testing/processes';
+import { cleanUp, reserveAddress, reservePorts, Subprocess, waitFor } from '@synod/testing/processes';
 import ts from 'typescript';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
 const synod = fileURLToPath(new URL('../../apps/cluster/dist/main.js', import.meta.url));
 // Inside the project, so that packages are found as in a user's project.
-const project = new URL(`./replace-a-node-${process.pid}/`, import.meta.url);
+const project = new URL(`./members-${process.pid}/`, import.meta.url);
 
 beforeEach(async () => {
   await mkdir(new URL('lock-service', project), { recursive: true });
@@ -34,13 +34,58 @@ async function read(name: string, addresses: Map<string, string>): Promise<strin
   return text.replaceAll(pattern, (address) => addresses.get(address) ?? address);
 }
 
+/** Returns the lines of the guide's steps with `server.mjs`: commands, comments and expected output, with reserved ports. */
+async function readSteps(): Promise<readonly string[]> {
+  const guide = await readFile(new URL('../guide/members.md', import.meta.url), 'utf8');
+  const firstPort = await reservePorts(14);
+  const steps = guide.match(/^(node server\.mjs|# Stop|# Kill|n1 voter at) .*/gm) ?? [];
+  return steps.map((step) => step.replaceAll(/\b70(\d\d)\b/g, (_, at) => String(firstPort + Number(at))));
+}
+
+it('one server becomes three, five and three, and one is moved and one replaced, while a job runs', async () => {
+  await copyFile(new URL('../examples/server.js', import.meta.url), new URL('server.mjs', project));
+  const started: Subprocess[] = [];
+  const servers = new Map<string, Subprocess>();
+  const runs = () =>
+    started.flatMap(({ stdout }) => stdout.match(/(?<=job for )\S+ with token \d+(?=\n)/g) ?? []);
+  const membersAtN1 = () =>
+    servers
+      .get('n1')
+      ?.stdout.match(/^.*; peers: .*/gm)
+      ?.at(-1);
+  const steps = await readSteps();
+  expect(steps).toHaveLength(25);
+  for (const step of steps) {
+    const ids = step.match(/\bn\d\b/g) ?? [];
+    if (step.startsWith('#')) {
+      for (const id of ids) await servers.get(id)?.stop(step.startsWith('# Kill') ? 'SIGKILL' : 'SIGTERM');
+    } else if (step.startsWith('node')) {
+      const [id = ''] = ids;
+      await servers.get(id)?.stop('SIGTERM');
+      const { child } = await start(step.split(' ').slice(1), /; peers: /);
+      servers.set(id, child);
+      started.push(child);
+    } else {
+      await waitFor(step, () => membersAtN1() === step);
+      const before = runs().length;
+      await waitFor('the job to run again', () => runs().length > before);
+    }
+  }
+  const sorted = runs()
+    .sort()
+    .map((run) => run.split(' with token '));
+  const tokens = sorted.map(([, token]) => Number(token));
+  expect(new Set(sorted.map(([time]) => time)).size).toBe(sorted.length);
+  expect(tokens).toEqual([...tokens].sort((left, right) => left - right));
+}, 400_000);
+
 it('the commands replace a node of the program', async () => {
   const port = String(await reservePorts(60));
   const { match: n1 } = await start(
     [synod, 'demo', '--bare', '--port', port],
     /(?<=node n1 +http:\/\/)\S+(?=\n)/,
   );
-  const guide = await read('guide/replace-a-node.md', new Map([['10.0.0.1:8701', n1]]));
+  const guide = await read('guide/members.md', new Map([['10.0.0.1:8701', n1]]));
   const commands = guide.match(/(?<=^synod ).*/gm) ?? [];
   expect(commands).toHaveLength(3);
   const members = /^n1 .*\nn2 .*\nn4 +(voter|leader) /m;
