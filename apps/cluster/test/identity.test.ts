@@ -155,7 +155,12 @@ describe.each(['raft', 'paxos'])('nodes of %s whose addresses have all changed',
     const first = await reservePorts(6);
     const urls: string[] = [];
     for (const [at, id] of ids.entries()) {
-      const listen = ['--listen', `127.0.0.1:${first + at}`, '--client-listen', `127.0.0.1:${first + 3 + at}`];
+      const listen = [
+        '--listen',
+        `127.0.0.1:${first + at}`,
+        '--client-listen',
+        `127.0.0.1:${first + 3 + at}`,
+      ];
       const own = ['--id', id, '--data', path.join(data, id), ...listen];
       urls.push(await urlOf(new Program(['node', ...own, '--join', `http://127.0.0.1:${first + 5}`])));
     }

@@ -17,7 +17,10 @@ export interface Notes {
 }
 
 export interface RealNode extends Notes {
-  readonly node: Pick<EmbeddedStore, 'id' | 'members' | 'status' | 'explain' | 'backup' | 'close' | 'failed'>;
+  readonly node: Pick<
+    EmbeddedStore,
+    'id' | 'members' | 'transferLeadership' | 'status' | 'explain' | 'backup' | 'close' | 'failed'
+  >;
   /** The codes of the refusals that the node has sent or received. */
   readonly refusals: Set<string>;
 }

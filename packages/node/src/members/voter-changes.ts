@@ -40,7 +40,10 @@ interface Dependencies {
 interface Statement {
   /** Its list; empty if it has none. */
   readonly wants: readonly NodeId[];
-  /** Log index of its membership, if it knows that this is committed; otherwise 0. */
+  /**
+   * Its commit index, unless a change of members is incomplete there; then 0. The index of a membership would not do: a
+   * leader that has started from a snapshot has the snapshot's index for the same members.
+   */
   readonly committedIndex: number;
 }
 
@@ -95,8 +98,8 @@ export class VoterChanges {
   #statement(): Statement {
     const { lifecycle, driver, wanted } = this.#deps;
     if (!lifecycle.isRunning) throw new NotReadyError(`${this.#node.id} does not take part yet`);
-    const { membershipIndex = 0, isMembershipPending } = driver.status();
-    return { wants: wanted.voters, committedIndex: isMembershipPending ? 0 : membershipIndex };
+    const { commitIndex, isMembershipPending } = driver.status();
+    return { wants: wanted.voters, committedIndex: isMembershipPending ? 0 : commitIndex };
   }
 
   /** Takes the next step towards a list. Returns `undefined` when it has taken effect. */
