@@ -4,9 +4,11 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import type { NodeStorage } from '@synod/core';
+import { deferred } from '@synod/core/toolkit';
 import { injectDiskFault } from '@synod/testing/disk-faults';
 import { cleanUp, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { threadPool } from '../src/disk/disk.js';
 import { LogThread } from '../src/disk/log-thread.js';
 import { nodeFileSystem, openWalDirectory } from '../src/index.js';
 import { readLogEnd } from '../src/log/log-end.js';
@@ -147,6 +149,26 @@ it('fails its saves if the thread dies, and can be closed and opened again', asy
   await expect(storage.save(writeOf([entryOf(2)]))).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
   await storage.close();
   expect(await recoveredIndexes()).toEqual([1]);
+});
+
+it('stores no snapshot after the close, when the directory may belong to another storage', async () => {
+  const storage = await openWalDirectory(directory);
+  await storeSnapshot(storage, 1, Uint8Array.of(1));
+  // The close does not know of a writer whose file is still being opened.
+  const closed = deferred();
+  const { open } = threadPool;
+  const opening = vi.spyOn(threadPool, 'open').mockImplementationOnce(async (path, flags) => {
+    await closed.promise;
+    return await open(path, flags);
+  });
+  const late = storeSnapshot(storage, 2, Uint8Array.of(2));
+  await waitFor('the opening of the snapshot', () => opening.mock.calls.length > 0);
+  await storage.close();
+  const next = await openWalDirectory(directory);
+  closed.resolve();
+  await expect(late).rejects.toMatchObject({ cause: { code: 'STORAGE_LOST' } });
+  expect((await next.openSnapshot())?.meta.index).toBe(1);
+  await next.close();
 });
 
 it('never writes through a closed file, whose descriptor another file may have', async () => {

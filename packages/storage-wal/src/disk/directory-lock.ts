@@ -266,8 +266,12 @@ function hold(
   isOwned: (disk: Disk, mustRead: boolean) => Promise<boolean>,
 ): DirectoryLock {
   let renewedMs = Date.now();
-  // Without renewals, another machine may take over while a network file system still reports the old length.
-  const isHeld = () => isOwned(lock.disk, Math.abs(Date.now() - renewedMs) > 2 * renewEveryMs);
+  const isHeld = async () => {
+    // Without renewals, another machine may take over while a network file system still reports the old length.
+    const isIntact = await isOwned(lock.disk, Math.abs(Date.now() - renewedMs) > 2 * renewEveryMs);
+    // After the release, the disk may have stopped, and the next owner's file can have the same inode and length.
+    return isIntact && released === undefined;
+  };
   let isRenewing = false;
   const renew = async () => {
     // On a disk that hangs, further calls would pile up, and could occupy all threads of the pool.
