@@ -179,6 +179,17 @@ describe('a Synod', () => {
     });
   });
 
+  it('ignores a repeated receipt, also while the next save is pending', () => {
+    const node = makeNode();
+    for (const round of [1, 2]) {
+      const ballot = ballotOf(round, 1);
+      node.step({ type: 'receive', message: { from: 'n1', to: 'n2', type: 'prepare', ballot } });
+      node.takeEffects();
+      node.step({ type: 'saved', sequence: 1 });
+      expect(node.takeEffects()?.send.length).toBe(round === 1 ? 1 : undefined);
+    }
+  });
+
   it('refuses a lower ballot and reports the promised one, and the proposer then uses a higher one', () => {
     const node = makeNode();
     const promised = ballotOf(9, 3);

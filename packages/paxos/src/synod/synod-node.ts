@@ -50,7 +50,10 @@ export type SynodInput =
    * A message arrived. The transport has authenticated its sender as `message.from`, and it is addressed to this node.
    */
   | { readonly type: 'receive'; readonly message: SynodMessage }
-  /** A {@link SynodSave} is durable. Take the effects afterwards. Never pass this input for a save that failed. */
+  /**
+   * A {@link SynodSave} is durable. Take the effects afterwards. A repetition is ignored. Never pass this input for a
+   * save that failed.
+   */
   | { readonly type: 'saved'; readonly sequence: number }
   /** One tick has passed. The caller chooses its length. */
   | { readonly type: 'tick' }
@@ -521,8 +524,8 @@ export class SynodNode {
   }
 
   #saved(sequence: number): void {
-    const isNext = sequence > this.#savedThrough && sequence <= this.#sequence;
-    invariant(isNext, `save ${sequence} must be pending`);
+    if (sequence <= this.#savedThrough) return;
+    invariant(sequence === this.#sequence, `save ${sequence} must be pending`);
     this.#savedThrough = sequence;
     const released = this.#held.filter((held) => held.sequence <= sequence);
     this.#held = this.#held.slice(released.length);
