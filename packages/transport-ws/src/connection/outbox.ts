@@ -135,6 +135,7 @@ export class Outbox {
 
   /** Answers a mark of the peer. One receipt covers all marks so far, so a peer cannot make this side queue answers. */
   receiveMark(): void {
+    this.#window.peerMarked();
     this.#marksReceived++;
     this.#isReceiptDue = true;
     this.#flushSoon();
@@ -203,6 +204,8 @@ export class Outbox {
   #sendReceipt(): void {
     this.#isReceiptDue = false;
     this.#socket.send(receiptFrame(this.#marksReceived), this.#onAccepted);
+    // Measures the round trip before the peer has filled the link.
+    if (this.#window.isUnused) this.#sendMark();
   }
 
   /** Sends from the lanes that wait for the window, by their priority. */

@@ -44,6 +44,97 @@ class Sender {
   }
 }
 
+/** One direction of a link, with an unlimited queue. */
+interface Direction {
+  busyUntilMs: number;
+}
+
+/** Senders that always have data. Their marks and receipts wait in the queues of the link like their data. */
+class SharedLink {
+  readonly up: Direction = { busyUntilMs: 0 };
+  readonly down: Direction = { busyUntilMs: 0 };
+  /** The longest time for which anything has waited in a queue. */
+  queueMs = 0;
+  #nowMs = 0;
+  readonly #events: { atMs: number; run: () => void }[] = [];
+  readonly #bytesPerMs: number;
+  readonly #roundTripMs: number;
+
+  constructor(bytesPerMs: number, roundTripMs: number) {
+    this.#bytesPerMs = bytesPerMs;
+    this.#roundTripMs = roundTripMs;
+  }
+
+  /** Starts a sender. `onMark` is called when one of its marks arrives. */
+  addSender(out: Direction, back: Direction, onMark = () => {}) {
+    const window = new SendWindow({ now: () => this.#nowMs, after: () => () => {} });
+    const sender = { window, bytes: 0 };
+    let confirmed = 0;
+    const receiveReceipt = () => {
+      window.confirm(++confirmed);
+      pump();
+    };
+    const receiveMark = () => {
+      onMark();
+      this.#transmit(back, 20, receiveReceipt);
+    };
+    const pump = () => {
+      window.update();
+      while (window.isOpen || window.needsMark) {
+        if (window.needsMark) {
+          window.marked();
+          this.#transmit(out, 20, receiveMark);
+          continue;
+        }
+        const bytes = window.pieceBytesMax;
+        window.sent(bytes);
+        this.#transmit(out, bytes, () => (sender.bytes += bytes));
+      }
+    };
+    pump();
+    return sender;
+  }
+
+  runUntil(endMs: number): void {
+    while (this.#nowMs < endMs) {
+      const event = this.#events.shift();
+      if (event === undefined) throw new Error('all senders have stalled');
+      this.#nowMs = event.atMs;
+      event.run();
+    }
+  }
+
+  #transmit(direction: Direction, bytes: number, run: () => void): void {
+    direction.busyUntilMs = Math.max(direction.busyUntilMs, this.#nowMs) + bytes / this.#bytesPerMs;
+    this.queueMs = Math.max(this.queueMs, direction.busyUntilMs - this.#nowMs);
+    const atMs = direction.busyUntilMs + this.#roundTripMs / 2;
+    const later = this.#events.findIndex((event) => event.atMs > atMs);
+    this.#events.splice(later < 0 ? this.#events.length : later, 0, { atMs, run });
+  }
+}
+
+describe('send windows that share a link', () => {
+  const durationMs = 60_000;
+  const grid = [250, 1250, 12_500].flatMap((rate) => [1, 80].map((ms) => [rate, ms] as const));
+
+  it.each(grid)('fill both directions at %d kB/s and %d ms, and keep the queues short', (rate, ms) => {
+    const link = new SharedLink(rate, ms);
+    const left = link.addSender(link.up, link.down, () => right.window.peerMarked());
+    const right = link.addSender(link.down, link.up, () => left.window.peerMarked());
+    link.runUntil(durationMs);
+    expect(link.queueMs).toBeLessThan(500);
+    for (const { bytes } of [left, right]) expect(bytes / rate / durationMs).toBeGreaterThan(0.75);
+  });
+
+  it.each(grid.slice(2))('keep the queue of one direction short at %d kB/s and %d ms', (rate, ms) => {
+    const link = new SharedLink(rate, ms);
+    const senders = [link.addSender(link.up, link.down), link.addSender(link.up, link.down)];
+    link.runUntil(durationMs);
+    expect(link.queueMs).toBeLessThan(400);
+    for (const { bytes } of senders) expect(bytes / rate / durationMs).toBeGreaterThan(0.4);
+  });
+});
+
 describe('the send window', () => {
   const grid = [250, 1250, 12_500, 125_000].flatMap((rate) =>
     [0.2, 20, 200].map((ms) => [rate, ms] as const),
