@@ -68,6 +68,16 @@ describe('a typed call', () => {
     });
   });
 
+  it('does not report the effect none for an invalid call that its handler made', async () => {
+    const { a, b } = await startPair();
+    const inner = typedCalls<{ echo(value: unknown): unknown }>(b.transport);
+    const methods = { badInput: () => inner('a', 'echo', new Date()), badPeer: () => inner('b', 'echo') };
+    typedCalls(b.transport, methods);
+    const call = typedCalls<typeof methods>(a.transport);
+    for (const name of ['badInput', 'badPeer'] as const)
+      await expect(call('b', name)).rejects.toMatchObject({ ...invalid, effect: 'unknown' });
+  });
+
   it("passes its options on, so that cancelling it aborts the handler's signal", async () => {
     const { a, b } = await startPair();
     const controller = new AbortController();

@@ -2,7 +2,7 @@
  * Serves the calls that a peer makes over one connection. The number and total size of open calls are limited. Each
  * call inherits the caller's deadline.
  */
-import { DecodeError, type NodeId } from '@synod/core';
+import { DecodeError, InvalidArgumentError, type NodeId } from '@synod/core';
 import { type CallbackGuard, describeValue, isBytes, timerDelayMs } from '@synod/core/toolkit';
 import { type CallHandler, createGuardedController, type IncomingCall } from '../callbacks.js';
 import type { TransportSettings } from '../options.js';
@@ -81,11 +81,8 @@ export class IncomingCalls {
     } catch (error) {
       const failure = failureOf(error);
       // The error of a call that the handler made says nothing about what else the handler has done.
-      answer = {
-        type: 'failure',
-        id,
-        failure: error instanceof ExchangeError ? { ...failure, effect: 'unknown' } : failure,
-      };
+      const isOfInnerCall = error instanceof ExchangeError || error instanceof InvalidArgumentError;
+      answer = { type: 'failure', id, failure: isOfInnerCall ? { ...failure, effect: 'unknown' } : failure };
     }
     call.stopTimer();
     if (!call.aborted) await this.#answer(id, answer);

@@ -12,6 +12,7 @@ import {
 import type { IncomingCall } from '../callbacks.js';
 import type { WebSocketTransport } from '../transport-contract.js';
 import { ExchangeError, indefiniteFailure } from './exchange-error.js';
+import type { Failure } from './exchange-items.js';
 import { decodeValue, encodeValue, isPlainObject } from './json-values.js';
 import type { CallOptions } from './outgoing-calls.js';
 
@@ -57,13 +58,11 @@ export function typedCalls<Methods extends Record<keyof Methods, Method>>(
   parseFunctions(transport, 'transport', ['call', 'handle']);
   for (const [name, method] of parseMethods(methods ?? {}))
     transport.handle(name, async (call) => {
-      const input = asInput(name, () => decodeValue(call.payload));
-      const result = await method.call(methods, input as never, call);
+      const result = await method.call(methods, decodeInput(call) as never, call);
       return encodeResult(name, result);
     });
   const call = async (peer: NodeId, name: string, input?: unknown, options?: CallOptions) => {
-    const payload = asInput(name, () => encodeValue(input));
-    const answer = await transport.call(peer, name, payload, options);
+    const answer = await transport.call(peer, name, encodeInput(peer, name, input), options);
     return decodeResult(peer, name, answer);
   };
   return call as TypedCall<Methods>;
@@ -93,9 +92,9 @@ export function withSchema<Input, Output, Result>(
     try {
       result = await schema['~standard'].validate(input);
     } catch (error) {
-      throw invalidInput(call.method, describeThrown(error));
+      throw new SynodError(invalidInput(call.method, describeThrown(error)));
     }
-    if (result.issues !== undefined) throw invalidInput(call.method, describeIssues(result));
+    if (result.issues !== undefined) throw new SynodError(invalidInput(call.method, describeIssues(result)));
     return await handler(result.value, call);
   };
 }
@@ -109,17 +108,25 @@ function parseMethods(methods: Readonly<Record<string, Method>>): [string, Metho
   return Object.entries(methods).map(([name, method]) => [name, parseFunction(method, `methods.${name}`)]);
 }
 
-/** Runs a conversion of the input, and reports its failure as invalid input. */
-function asInput<Value>(method: string, convert: () => Value): Value {
+function encodeInput(peer: NodeId, method: string, input: unknown): Uint8Array {
   try {
-    return convert();
-  } catch (error) {
-    throw invalidInput(method, describeThrown(error));
+    return encodeValue(input);
+  } catch (cause) {
+    throw new ExchangeError(peer, method, invalidInput(method, describeThrown(cause)), { cause });
   }
 }
 
-function invalidInput(method: string, reason: string): InvalidArgumentError {
-  return new InvalidArgumentError(`the input of ${method} is not valid: ${reason}`);
+function decodeInput({ method, payload }: IncomingCall): unknown {
+  try {
+    return decodeValue(payload);
+  } catch (error) {
+    throw new SynodError(invalidInput(method, describeThrown(error)));
+  }
+}
+
+function invalidInput(method: string, reason: string): Failure {
+  const message = `the input of ${method} is not valid: ${reason}`;
+  return { code: 'INVALID_ARGUMENT', message, effect: 'none', retryable: false };
 }
 
 function encodeResult(method: string, result: unknown): Uint8Array {
