@@ -104,11 +104,12 @@ export class HttpRequest {
   }
 }
 
-const timeoutMsDefault = 5_000;
+/** The time that etcd's API allows at the default election timeout. */
+const timeoutMsDefault = 7_000;
 const timeoutMsMax = 60_000;
 
 /**
- * Returns the remaining timeout of a request in milliseconds, from its header `Synod-Timeout-Ms`. Default 5000.
+ * Returns the remaining timeout of a request in milliseconds, from its header `Synod-Timeout-Ms`. Default 7000.
  *
  * @throws InvalidArgumentError when the header is not an integer from 1 to 60000.
  */
