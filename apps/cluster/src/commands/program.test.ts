@@ -25,12 +25,12 @@ const others = [
   ...['backup', 'certificates', 'compact', 'del', 'explain', 'fault'],
   ...['jobs', 'jobs remove', 'jobs run', 'may-stop', 'status'],
 ];
-/** Only the help names it, and not as a remedy. `etcd-command.test.ts` executes it. */
-const referredTo = ['etcd'];
+/** Commands that are executed only outside the deployment: by `etcd-command.test.ts` and `diagnosis.test.ts`. */
+const elsewhere = ['etcd', 'member promote'];
 
 it('messages name only commands and options that exist, and for which there is a test', async () => {
   const program = await createProgram('');
-  const known = [...onDeployment, ...others, ...referredTo];
+  const known = [...onDeployment, ...others, ...elsewhere];
   const named = new Set<string>();
   for (const [line, text = '', end] of sources().matchAll(
     /(?<![\w$@/.-]|\$ )synod ([a-z](?:\$\{[^}]*\}|[\w =-])*)(.?)/g,

@@ -53,7 +53,7 @@ The new cluster has the keys with their revisions, the leases, and the users and
 new epoch: nodes of the old cluster are refused, also under the same name, and the revision continues from the time of day
 in microseconds. So fencing tokens keep growing, and watches from before are canceled, so that their clients read the keys
 again. Stop the old nodes, so that no client writes to them. A restore does not repair a single member: while a majority
-has its data, use "synod member replace" instead.
+has its data, use "synod member replace OLD NEW" instead.
 
 To move from an etcd whose writers have all stopped, --keep-revisions also keeps the history.
 
