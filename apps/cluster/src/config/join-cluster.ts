@@ -4,6 +4,7 @@ import { parseNodeId } from '@synod/core/toolkit';
 import { urlOf } from '@synod/etcd-server/internal/http';
 import type { MemberList } from '@synod/node';
 import { describeCluster, readMemberFile } from '@synod/node/system';
+import { readWal, useWalDirectory } from '@synod/storage-wal';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import { describeCauses } from '@synod/telemetry/internal';
 import {
@@ -95,7 +96,7 @@ async function askCluster(
   security: PeerSecurity,
 ): Promise<Pick<NodeMembers, 'cluster' | 'engine' | 'join'>> {
   const endpoint = parseUrl(flags.join, '--join', 'ws', 'wss', 'http', 'https');
-  const saved = await readMemberFile(flags.data);
+  const saved = (await readMemberFile(flags.data)) ?? (await readClusterOfLog(flags.data));
   const isPeerAddress = endpoint.startsWith('ws');
   if (saved !== undefined) {
     const access = readClientSecurity(flags);
@@ -114,6 +115,15 @@ async function askCluster(
   } finally {
     client.close();
   }
+}
+
+/** Returns the cluster that a log belongs to. A directory can have a log without saved members, as after a restore. */
+async function readClusterOfLog(data: string): Promise<Pick<NodeMembers, 'cluster' | 'engine'> | undefined> {
+  // Damage and a lock are reported when the node opens the directory.
+  const contents = await useWalDirectory(data, readWal).catch(() => undefined);
+  const cluster = contents?.identity.node?.clusterId;
+  const engine = contents?.state.identity?.engine;
+  return cluster === undefined || engine === undefined ? undefined : { cluster, engine };
 }
 
 /** Returns the peer address of the node that answers at a client address. That node needs no leader for it. */

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
+import { createCluster } from '@synod/node/backup';
 import { writeMemberFile } from '@synod/node/system';
 import { afterAll, expect, test } from 'vitest';
 import { readFlags } from './flags.js';
@@ -237,6 +238,16 @@ test.each(
 test.each(['--advertise db1', '--record-bytes-max 5000'])('both commands refuse %s alone', async (line) => {
   for (const command of [read, readNode])
     await expect(command(`${founder} --client-listen 80 ${line}`)).rejects.toThrow('has no effect without');
+});
+
+test('a node with a log but no saved members does not need the node in --join', async () => {
+  const directory = path.join(data, 'restored');
+  const machine = { snapshot: () => [Uint8Array.of(1)], restore: () => expect.unreachable() };
+  await createCluster({ directory, ids: ['n1'], cluster: 'orders', engine: 'paxos' }, async () => ({
+    machine,
+  }));
+  const line = `--id n1 --join http://127.0.0.1:1 --data ${directory}/n1 --listen 81 --client-listen 80`;
+  expect(await readNode(line)).toMatchObject({ cluster: 'orders', settings: { engine: 'paxos' } });
 });
 
 test('--client-urls applies with --join', async () => {
