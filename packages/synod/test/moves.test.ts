@@ -62,6 +62,11 @@ describe.concurrent.each(['n1', 'n3'])('the founder %s', { timeout: 120_000 }, (
     const address = site.address('b', id);
     const moved = await site.start('data', id, { address });
     await untilRefusal(moved, 'WRONG_ADDRESS');
+    const causes = async () => (await moved.node.explain()).findings.map(({ cause }) => cause).join();
+    await vi.waitFor(async () => expect(await causes()).toMatch(`is refused: ${id} is known at`), {
+      timeout: 60_000,
+      interval: 250,
+    });
     const members = await first([...nodes.values()]).node.members.add(id, address);
     expect(members).toContainEqual(expect.objectContaining({ id, address, role: 'voter' }));
     expect(await moved.read()).toEqual(['before']);

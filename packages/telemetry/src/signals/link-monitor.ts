@@ -100,11 +100,17 @@ export class LinkMonitor {
       this.#roundTripsMs = [];
       this.#flow = this.#reading = this.#clockOffsetMs = undefined;
       if (event.type === 'peerDown') this.#lost(event);
-    } else if ((event.type === 'refused' || event.type === 'peerRefused') && !this.#isConnected) {
-      this.#refusal = { by: 'by' in event ? event.by : 'us', ...event.refusal };
-      this.#refusedAtMs = performance.now();
-      this.#probe = undefined;
-    }
+    } else if (event.type === 'refused') this.#refused(event.by, event.refusal);
+    else if (event.type === 'peerRefused') this.#refused('us', event.refusal);
+    // The node with the greater id does not connect, so only the answers to its probes tell it of a refusal.
+    else if (event.type === 'refusedByPeer') this.#refused('peer', event.refusal);
+  }
+
+  #refused(by: 'us' | 'peer', refusal: { readonly code: string; readonly reason: string }): void {
+    if (this.#isConnected) return;
+    this.#refusal = { by, ...refusal };
+    this.#refusedAtMs = performance.now();
+    this.#probe = undefined;
   }
 
   /** Records a ping from the peer, with the text from its {@link LinkMonitor.ping}. */
