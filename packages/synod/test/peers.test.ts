@@ -29,6 +29,19 @@ it('one server grows to two, says whom it waits for, and warns of that number', 
   await expect.poll(() => wantedBy(old), patience).toMatchObject({ state: 'overridden' });
 });
 
+it('a member says why the nodes of its new list do not join', patience, async (test) => {
+  const site = await Site.create('open', 'raft', test);
+  const alone = await site.start('data', 'n1', {});
+  await alone.write('alone');
+  await closeAll([alone]);
+  const peers = site.peers('a');
+  const old = await site.start('data', 'n1', { peers });
+  await site.start('data', 'n2', { peers, cluster: 'other' });
+  await expect
+    .poll(async () => (await wantedBy(old))?.reason, patience)
+    .toMatch(/n2 has the cluster name other\. n3 does not answer: .*ECONNREFUSED/);
+});
+
 it('an address that leads into another cluster makes no node a member of it', patience, async (test) => {
   const site = await Site.create('store', 'raft', test);
   const [other] = await site.startAll('other', { peers: site.peers('a') });

@@ -40,8 +40,8 @@ export interface Delay {
 export class WantedVoters {
   /** Sorted; empty if the node states nothing. */
   readonly voters: readonly NodeId[];
-  /** A listed node that has the data of another cluster, if one was found. */
-  foreign: NodeId | undefined;
+  /** For listed nodes that cannot join, a sentence that says why. The leader knows only that they are not connected. */
+  problems: ReadonlyMap<NodeId, string> = new Map();
   readonly #deps: Dependencies;
   /** Stays set after the log has the list, until the leader has confirmed that the change is complete. */
   #isWaiting: boolean;
@@ -72,10 +72,11 @@ export class WantedVoters {
 
   /** Records what the list waits for. */
   wait(delay: Delay): void {
-    const { foreign } = this;
-    const note =
-      foreign === undefined ? '' : `. ${foreign} has the data of another cluster: check its address`;
-    const reason = `the peers ${listOf(this.voters)} are not the voters yet: ${delay.reason}${note}`;
+    const notes = delay.waitsFor.flatMap((id) => this.problems.get(id) ?? []);
+    const reason = [
+      `the peers ${listOf(this.voters)} are not the voters yet: ${delay.reason}`,
+      ...notes,
+    ].join('. ');
     this.#isWaiting = true;
     if (reason === this.#delay?.reason) return;
     this.#delay = { waitsFor: delay.waitsFor, reason };

@@ -19,6 +19,7 @@ import { listOf } from '../identity/stored-identity.js';
 import type { WantedVoters } from '../identity/wanted-voters.js';
 import type { EngineDriver } from '../replica/engine-driver.js';
 import type { Lifecycle } from '../replica/lifecycle.js';
+import { describeFailedRequest } from '../status/waiting-report.js';
 import { sleep } from '../tasks/sleep.js';
 
 interface Dependencies {
@@ -118,7 +119,7 @@ export class ClusterSearch {
     const { incarnations, lifecycle, wanted } = this.#deps;
     if (this.#isAsking) return;
     if (!this.#isNeeded) {
-      wanted.foreign = undefined;
+      wanted.problems = new Map();
       return;
     }
     this.#isAsking = true;
@@ -147,8 +148,8 @@ export class ClusterSearch {
           problems.set(peer, `${peer} has the cluster name ${answer.cluster}`);
         else answers.push({ ...answer, self: answer.self });
       } catch (error) {
-        const isRefusal = isSynodError(error) && !error.retryable;
-        problems.set(peer, isRefusal ? `${peer} refuses: ${error.message}` : `${peer} does not answer`);
+        const outcome = isSynodError(error) && !error.retryable ? 'refuses' : 'does not answer';
+        problems.set(peer, `${peer} ${outcome}: ${describeFailedRequest(error)}`);
       }
     };
     await Promise.all(this.#others.map(ask));
@@ -192,13 +193,19 @@ export class ClusterSearch {
     this.#deps.enterCluster(voters);
   }
 
-  /** Looks for listed nodes of other clusters, and joins if this node is not a member. */
-  async #checkCluster({ answers }: Survey): Promise<void> {
+  /** Notes which listed nodes cannot join, and joins if this node is not a member. */
+  async #checkCluster({ answers, problems }: Survey): Promise<void> {
     const { incarnations, lifecycle, wanted } = this.#deps;
     const admitted = answers.filter(({ self }) => self.state === 'admitted');
-    wanted.foreign = admitted.find((answer) => !isSameCluster(answer, incarnations.identity))?.self.id;
-    if (wanted.foreign !== undefined && incarnations.admission.admitted && this.#mustStopIfForeign)
-      return lifecycle.failWith(separateClusters(this.#node.id, wanted.foreign));
+    const foreign = admitted.find((answer) => !isSameCluster(answer, incarnations.identity))?.self.id;
+    if (foreign !== undefined && incarnations.admission.admitted && this.#mustStopIfForeign)
+      return lifecycle.failWith(separateClusters(this.#node.id, foreign));
+    const reasons = new Map(problems);
+    for (const { self, engine } of answers)
+      if (engine !== this.#node.engine) reasons.set(self.id, `${self.id} has the engine ${engine}`);
+    if (foreign !== undefined)
+      reasons.set(foreign, `${foreign} has the data of another cluster: check its address`);
+    wanted.problems = reasons;
     const found = this.#findInvitation(
       admitted.filter((answer) => isSameCluster(answer, incarnations.identity)),
     );
