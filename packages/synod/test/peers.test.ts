@@ -42,6 +42,21 @@ it('a member says why the nodes of its new list do not join', patience, async (t
     .toMatch(/n2 has the cluster name other\. n3 does not answer: .*ECONNREFUSED/);
 });
 
+it('a follower learns of its removal although the leader is removed with it', patience, async (test) => {
+  const site = await Site.create('open', 'raft', test);
+  const [leader, ...followers] = await site.startAll('data', { peers: site.peers('a') });
+  await leader?.node.transferLeadership('n1');
+  const peers = site.peers('a', ['n3']);
+  const restarted: RealNode[] = [];
+  for (const follower of followers) {
+    await follower.read();
+    await closeAll([follower]);
+    restarted.push(await site.start('data', follower.node.id, { peers }));
+  }
+  for (const node of restarted)
+    await expect.poll(() => wantedBy(node), patience).toMatchObject({ state: 'done' });
+});
+
 it('an address that leads into another cluster makes no node a member of it', patience, async (test) => {
   const site = await Site.create('store', 'raft', test);
   const [other] = await site.startAll('other', { peers: site.peers('a') });

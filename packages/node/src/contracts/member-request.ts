@@ -106,7 +106,7 @@ export interface RequestSender {
 export interface Probe extends RequestSender {
   /** Kind of the request. */
   readonly type: 'probe';
-  /** Log index of the newest membership that the sender knows; absent if it is not admitted. */
+  /** Log index of the newest membership that the sender knows, before its own removal; absent if it is not admitted. */
   readonly index?: LogIndex | undefined;
   /** Whether the sender leads, or is connected to its leader. */
   readonly hasLeader: boolean;

@@ -210,10 +210,20 @@ export class Probes {
     this.#isAskingJoin = false;
   }
 
+  /**
+   * Log index of the newest membership that this node knows. Its own removal does not count, because the leader may have
+   * left before it said that the entry is committed. Only the answer to a probe can then confirm it.
+   */
+  get #membershipIndex(): number {
+    const { index, membership } = this.#deps.driver.members;
+    const { knownIndex } = this.#addresses;
+    if (index < Math.max(1, knownIndex)) return knownIndex;
+    return membership.members.some(({ id }) => id === this.#deps.id) ? index : index - 1;
+  }
+
   #probeFor(peer?: NodeId): Probe {
     const { id, cluster, engine, epoch } = this.#node;
     const { incarnations, storage } = this.#deps;
-    const { members } = this.#deps.driver;
     // A node that is not admitted may have wrong records, and may not have been added yet.
     const { admitted } = incarnations.admission;
     return {
@@ -225,7 +235,7 @@ export class Probes {
       founders: incarnations.identity.founders,
       incarnation: storage.incarnations.own,
       urls: this.#addresses.announced,
-      index: admitted ? Math.max(members.index, this.#addresses.knownIndex) : undefined,
+      index: admitted ? this.#membershipIndex : undefined,
       hasLeader: this.#reachesLeader,
       address: this.#addresses.of(id).peer,
       joins: this.#deps.join !== undefined,
