@@ -135,11 +135,13 @@ export class SafetyLedger {
     const log = this.#logs.get(id);
     if (log === undefined || !this.#engine.electsByLog) return;
     const { index, membership } = log.memberships.latest;
+    // The followers can commit the leader's own entries before it has written them.
+    const committedTerm = log.termAt(commitIndex) ?? term;
     check(
-      index <= commitIndex && log.termAt(commitIndex) === term,
+      index <= commitIndex && committedTerm === term,
       'membership',
       () =>
-        `${id} changes the membership ${formatMembership(membership)} (from index ${index}) in term ${term}, but its commit index is ${commitIndex} (term ${log.termAt(commitIndex) ?? 'none'})`,
+        `${id} changes the membership ${formatMembership(membership)} (from index ${index}) in term ${term}, but its commit index is ${commitIndex} (term ${committedTerm})`,
     );
   }
 

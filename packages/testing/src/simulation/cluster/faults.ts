@@ -69,7 +69,7 @@ export class Faults {
     return true;
   }
 
-  /** Ends all faults permanently. Stopped nodes remain stopped. */
+  /** Ends all faults permanently. Stopped nodes remain stopped, and those that have lost a write stop. */
   end(): void {
     this.#isOver = true;
     this.#operator.end();
@@ -78,6 +78,7 @@ export class Faults {
       node.pause.end();
       Object.assign(node, usualPace);
       node.store.nextSync = 'succeeds';
+      if (node.store.hasLostWrites) node.stop('failed');
     }
   }
 

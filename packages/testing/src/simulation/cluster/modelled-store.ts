@@ -48,10 +48,11 @@ export class ModelledStore {
   readonly disk = new SimulatedDisk();
   /** Result of the next sync. */
   nextSync: SyncOutcome = 'succeeds';
+  /** Whether the running process has ignored a failed write. */
+  hasLostWrites = false;
   readonly #owner: StoreOwner;
   #saves: Save[] = [];
   #isSyncing = false;
-  #refusesWrites = false;
 
   constructor(owner: StoreOwner) {
     this.#owner = owner;
@@ -64,7 +65,7 @@ export class ModelledStore {
 
   /** Writes durably, after all earlier writes. */
   save(write: DurableWrite, saved: () => void): void {
-    if (this.#refusesWrites) return;
+    if (this.hasLostWrites && this.#owner.savesInFlightMax() > 1) return;
     this.#saves.push({ write, saved });
     this.#sync();
   }
@@ -90,7 +91,7 @@ export class ModelledStore {
     if (kept < writes.length) coverage.reach('crash lost writes');
     this.#saves = [];
     this.#isSyncing = false;
-    this.#refusesWrites = false;
+    this.hasLostWrites = false;
   }
 
   #syncUs(): number {
@@ -126,10 +127,10 @@ export class ModelledStore {
    * takes several at once: its contract then requires it to refuse them.
    */
   #loseWrites(): void {
-    const { coverage, savesInFlightMax, restartLater } = this.#owner;
+    const { coverage, restartLater } = this.#owner;
     coverage.reach('disk full');
     this.end();
-    this.#refusesWrites = savesInFlightMax() > 1;
+    this.hasLostWrites = true;
     restartLater();
   }
 
