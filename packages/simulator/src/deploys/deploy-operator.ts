@@ -163,7 +163,7 @@ export class DeployOperator {
 
   /** Waits for the end of the faults, and until the list has taken effect. Then stops most of the removed nodes. */
   async #finish(list: List): Promise<void> {
-    const { world, nodes } = this.#cluster;
+    const { world, nodes, network } = this.#cluster;
     await this.#endFaults();
     const whyNot = () => {
       const reasons = this.#nodesOf(list).map(({ running }) => running?.status().reason);
@@ -171,7 +171,13 @@ export class DeployOperator {
         !this.#isDone(list) && `the list ${textOf(list)} is not done: ${[...new Set(reasons)].join(' | ')}`
       );
     };
+    // Each lost request costs its time limit, so the random loss ends if the list takes long.
+    let isWaiting = true;
+    world.after(1000 * (completionMsMax / 2), () => {
+      if (isWaiting) network.endLoss();
+    });
     await world.until('members', whyNot, completionMsMax);
+    isWaiting = false;
     this.#checks.check();
     if (textOf(this.#checks.voters) !== textOf(list))
       world.fail(
