@@ -162,6 +162,18 @@ describe('installing a snapshot', () => {
     expect(engine.inputsOf('applied').map(({ through }) => through)).toEqual([7, 8, 9, 10]);
   });
 
+  it('reports a snapshot as applied that it has already restored in place of an earlier one', async () => {
+    const membership = { members: [], outgoingVoters: [] };
+    const storage = await storageWith({ index: 9, term: 2, membership }, counted(40, 9));
+    const { engine, node } = await openSolo({ actsAlone: false, storage });
+    for (const index of [7, 9]) {
+      engine.emit({ snapshots: [{ type: 'install', meta: { index, term: 2, membership } }] });
+      node.campaign();
+      await settled(20);
+    }
+    expect(engine.inputsOf('applied').map(({ through }) => through)).toEqual([7, 9]);
+  });
+
   it('abandons a pending snapshot of the local state', async () => {
     const membership = { members: [], outgoingVoters: [] };
     const counter = new Counter(1_000_000);

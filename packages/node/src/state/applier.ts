@@ -217,8 +217,9 @@ export class Applier<Result> {
 
   /** Restores the state machine from the stored snapshot, which may be newer than the requested one. */
   async #restore(meta: SnapshotMeta): Promise<void> {
-    if (meta.index <= this.#applied.index) return;
-    const { stateCheck, taker, divergence } = this.#deps;
+    const { driver, stateCheck, taker, divergence } = this.#deps;
+    // An earlier request has already restored this snapshot. The engine returns no entries until it learns that.
+    if (meta.index <= this.#applied.index) return driver.step({ type: 'applied', through: meta.index });
     const from = this.#applied.index + 1;
     this.#applied.isRestoring = true;
     stateCheck.restoring();
