@@ -41,11 +41,25 @@ export class EtcdError extends SynodError {
   /** Why the operation failed. */
   declare readonly code: EtcdErrorCode;
 
-  /** @param effect - Whether a write may have been applied. */
-  constructor(code: EtcdErrorCode, message: string, effect: Effect = 'none', cause?: unknown) {
-    const advice = effect === 'unknown' ? '. The write may have been applied: read before repeating it' : '';
+  /**
+   * @param effect - Whether a write may have been applied.
+   * @param advice - The sentence that ends the message if the effect is `unknown`.
+   */
+  constructor(
+    code: EtcdErrorCode,
+    message: string,
+    effect: Effect = 'none',
+    cause?: unknown,
+    advice = 'The write may have been applied: read before repeating it',
+  ) {
     const retryable = effect === 'none' && transientCodes.includes(code);
-    super({ code, message: message + advice, effect, retryable, cause });
+    super({
+      code,
+      message: effect === 'unknown' ? `${message}. ${advice}` : message,
+      effect,
+      retryable,
+      cause,
+    });
   }
 }
 

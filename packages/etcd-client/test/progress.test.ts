@@ -256,7 +256,11 @@ test('a lock that was released during an outage is revoked when the store is bac
 test('work that was told of a loss keeps its lease until it has ended', async () => {
   const one = member('one');
   const working = clientOf(one.channel).client.withLock('job', stoppingWithin(20_000));
-  const outcome = expect(working).rejects.toMatchObject({ code: 'SESSION_LOST', effect: 'unknown' });
+  const outcome = expect(working).rejects.toMatchObject({
+    code: 'SESSION_LOST',
+    effect: 'unknown',
+    message: expect.stringMatching(/Check what the work has done before repeating it$/),
+  });
   await pass(0);
   one.mode = 'down';
   await pass(9500);

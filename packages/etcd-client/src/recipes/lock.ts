@@ -125,6 +125,7 @@ export async function withLock<Value>(
   const { lease } = ticket;
   return await runHolding(connection, claim, ticket, options.signal, async (lock) => {
     if (!lock.isHeld) throw abortError(lock.signal);
+    const advice = 'Check what the work has done before repeating it';
     try {
       const value = await work(lock);
       if (!lease.wasLost) return value;
@@ -137,10 +138,11 @@ export async function withLock<Value>(
         `the work under ${claim.subject} failed: ${error.message}`,
         'unknown',
         error,
+        advice,
       );
     }
     const problem = `${claim.subject} was lost while its work ran, so another holder may have run beside it`;
-    throw new EtcdError('SESSION_LOST', problem, 'unknown', lease.signal.reason);
+    throw new EtcdError('SESSION_LOST', problem, 'unknown', lease.signal.reason, advice);
   });
 }
 
