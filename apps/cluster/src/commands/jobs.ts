@@ -58,6 +58,8 @@ export function addJobsCommand(program: Command): void {
         `\nExample:\n  $ synod jobs ${verb} invoices\n  $ synod jobs ${verb} invoices http://127.0.0.1:2379`,
       )
       .action(async (name: string, url: string | undefined) => {
+        if (url === undefined && /^https?:\/\//.test(name))
+          throw new InvalidArgumentError(`the name of the schedule is missing: give it before ${name}`);
         const flags = command.opts<JobsFlags>();
         if (url === undefined) await withClient(flags, (client) => changeThroughRest(client, action, name));
         else await withEtcd(parseEtcdUrl(url, flags), (connection) => schedulesOf(connection)[action](name));

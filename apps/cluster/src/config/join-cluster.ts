@@ -1,7 +1,8 @@
 /** Finds the cluster of a node that has an id: the voters in `--peers`, or the running cluster at `--join`. */
-import { type EngineKind, InvalidArgumentError, type NodeId, SynodError } from '@synod/core';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type EngineKind, InvalidArgumentError, isSynodError, type NodeId, SynodError } from '@synod/core';
 import { parseNodeId } from '@synod/core/toolkit';
-import { urlOf } from '@synod/etcd-server/internal/http';
+import { RestError, urlOf } from '@synod/etcd-server/internal/http';
 import type { MemberList } from '@synod/node';
 import { describeCluster, readMemberFile } from '@synod/node/system';
 import { readWal, useWalDirectory } from '@synod/storage-wal';
@@ -34,6 +35,10 @@ export type NodePorts = Pick<NodeOptions, 'data' | 'client' | 'peer' | 'clientSe
 export type NodeMembers = Omit<NodeOptions, keyof NodePorts | 'program' | 'settings' | 'additional'> & {
   readonly engine: EngineKind;
 };
+
+/** Time for which a new node tries to reach the member in `--join`, in milliseconds. */
+const joinTimeoutMs = 15_000;
+const retryMs = 250;
 
 /**
  * Returns the cluster of a node. With `--join`, this may contact the running cluster.
@@ -104,16 +109,31 @@ async function askCluster(
     return { cluster: saved.cluster, engine: saved.engine, join };
   }
   if (isPeerAddress) {
-    const { cluster, engine } = await describePeer(endpoint, security, id);
+    const { cluster, engine } = await whenStarted(() => describePeer(endpoint, security, id));
     return { cluster, engine, join: endpoint };
   }
   const client = new RestClient(endpoint, undefined, readClientSecurity(flags));
   try {
-    const { cluster, engine, leader, members } = await client.members({ type: 'list' }, true);
+    const { cluster, engine, leader, members } = await whenStarted(() =>
+      client.members({ type: 'list' }, true),
+    );
     const others = members.filter((member) => member.id !== id);
     return { cluster, engine, join: (others.find((member) => member.id === leader) ?? others[0])?.peerUrl };
   } finally {
     client.close();
+  }
+}
+
+/** Repeats a request while its receiver may still be starting. A refusal is thrown at once. */
+async function whenStarted<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
+  for (const endMs = performance.now() + joinTimeoutMs; ; await sleep(retryMs)) {
+    try {
+      return await ask();
+    } catch (error) {
+      const isRetryable = isSynodError(error) && error.retryable;
+      const isUnavailable = error instanceof RestError && error.status >= 502;
+      if (!(isRetryable || isUnavailable) || performance.now() >= endMs) throw error;
+    }
   }
 }
 

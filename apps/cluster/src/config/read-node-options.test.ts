@@ -1,9 +1,12 @@
+import { once } from 'node:events';
 import * as fs from 'node:fs/promises';
+import * as http from 'node:http';
+import type { AddressInfo } from 'node:net';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { createCluster } from '@synod/node/backup';
 import { writeMemberFile } from '@synod/node/system';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { readFlags } from './flags.js';
 import { readNodeOptions } from './read-node-options.js';
 
@@ -248,6 +251,20 @@ test('a node with a log but no saved members does not need the node in --join', 
   }));
   const line = `--id n1 --join http://127.0.0.1:1 --data ${directory}/n1 --listen 81 --client-listen 80`;
   expect(await readNode(line)).toMatchObject({ cluster: 'orders', settings: { engine: 'paxos' } });
+});
+
+test.each(['http', 'ws'])('a new node asks again at %s:// in --join, until it is refused', async (scheme) => {
+  let requests = 0;
+  const member = http.createServer((request, response) => {
+    if (++requests === 1) return void request.socket.destroy();
+    response.writeHead(403, { 'content-type': 'application/json' }).end('{"code":"FORBIDDEN"}');
+  });
+  await once(member.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void member.close());
+  const join = `${scheme}://127.0.0.1:${(member.address() as AddressInfo).port}`;
+  const line = `--id n4 --join ${join} --data ${data}/new --listen 81 --client-listen 80`;
+  await expect(readNode(line)).rejects.toThrow();
+  expect(requests).toBe(2);
 });
 
 test('--client-urls applies with --join', async () => {
