@@ -54,6 +54,7 @@ export function tickHeartbeat(state: RaftState): void {
 
 /** Sends a heartbeat to every peer. The commit index in each heartbeat is capped at that follower's match index. */
 export function broadcastHeartbeat(state: RaftState): void {
+  if (!isTermDurable(state)) return;
   state.heartbeatElapsed = 0;
   // With leases, every round of heartbeats gets its own number, so that an answer shows when its heartbeat was sent.
   if (state.lease !== undefined) state.lease.sent(++state.reads.round, state.ticks);
@@ -75,7 +76,17 @@ export function broadcastHeartbeat(state: RaftState): void {
  * entries are batched.
  */
 export function replicate(state: RaftState): void {
+  if (!isTermDurable(state)) return;
   for (const progress of state.progress.all) replicateTo(state, progress);
+}
+
+/**
+ * Whether the leader's term is known to survive a crash. Requests for votes wait for that, but a sole voter sends none. If
+ * it replicated earlier, it could lead the same term again after a crash, and give its learners two entries for one index.
+ */
+function isTermDurable({ id, term, log, quorum }: RaftState): boolean {
+  if (log.termAt(log.durableIndex) === term) return true;
+  return quorum.voteResult((voter) => voter === id) !== 'won';
 }
 
 function replicateTo(state: RaftState, progress: Progress): void {

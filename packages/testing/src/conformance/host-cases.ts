@@ -1,6 +1,6 @@
 /** Cases about a host that fails in its duties. The engine must then stall, and stay safe. */
 import { assert } from '../stepped/contract-check.js';
-import { assertCommands, clusterWithLeader, type EngineCases, proposeAs } from './engine-trial.js';
+import { assertCommands, clusterOf, clusterWithLeader, type EngineCases, proposeAs } from './engine-trial.js';
 
 /** Cases about lost saves, receipts out of order, and entries that are not applied yet. */
 export const hostCases: EngineCases = {
@@ -54,6 +54,22 @@ export const hostCases: EngineCases = {
     follower.step({ type: 'saved', receipt: first.receipt });
     cluster.deliverAll();
     assert(cluster.node('n1').commands.join() === 'a,b', 'receipts may arrive in any order');
+  },
+
+  'as the only voter, gives its learners nothing of a term that a crash can undo': (engine) => {
+    const cluster = clusterOf(engine, {}, { ids: ['n1'], learners: ['n2'] });
+    const voter = cluster.node('n1');
+    voter.autoSave = false;
+    cluster.step('n1', { type: 'campaign' });
+    cluster.propose('n1', 'lost');
+    cluster.tick(4);
+    cluster.crash('n1');
+    voter.autoSave = true;
+    cluster.restart('n1');
+    cluster.elect('n1');
+    cluster.propose('n1', 'kept');
+    cluster.tick(4);
+    assertCommands(cluster, ['kept']);
   },
 
   'returns no further entries while earlier ones are not reported as applied': (engine) => {
