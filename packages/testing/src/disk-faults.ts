@@ -8,6 +8,7 @@ import * as fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import threads from 'node:worker_threads';
+import { parseFunction } from '@synod/core/toolkit';
 
 /** A call that is about to reach the disk. */
 export interface DiskCall {
@@ -44,6 +45,7 @@ const askAgainMs = 20;
  * ```
  */
 export async function injectDiskFault<Data>(fault: DiskFault<Data>, data: Data): Promise<() => void> {
+  parseFunction(fault, 'fault');
   // The class of file handles is not exported.
   const file = await fs.promises.open(process.execPath);
   const handles: object = Object.getPrototypeOf(file);

@@ -1,6 +1,6 @@
 /** What a simulation of deploys does: the first cluster, the operator's rounds, and the faults during them. */
 import { Random } from '@synod/core';
-import { parseArray, parseChoice, parseInteger, parseKnown } from '@synod/core/toolkit';
+import { parseArray, parseChoice, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import { pick } from '@synod/testing/simulation';
 
 /** Faults that can happen while a list is deployed. */
@@ -56,6 +56,7 @@ export function drawDeployScript(
     readonly faults?: readonly DeployFaultKind[] | undefined;
   } = {},
 ): DeployScript {
+  parseKnown(options, 'options', ['nodes', 'faults']);
   const random = new Random(seed).fork('deploys');
   const nodes = pick(random, [1, 1, 1, 2, 3, 3, 3, 5]);
   const drawRound = () => ({ kind: pick(random, roundKinds), seed: random.uint32() });
@@ -70,7 +71,7 @@ export function drawDeployScript(
  * @throws InvalidArgumentError naming the invalid field.
  */
 export function parseDeployScript(json: string): DeployScript {
-  const script = JSON.parse(json) as DeployScript;
+  const script = JSON.parse(parseString(json, 'json')) as DeployScript;
   const { seed, nodes, rounds, faults } = parseKnown(script, 'script', ['seed', 'nodes', 'rounds', 'faults']);
   return {
     seed: parseInteger(seed, 'seed', 0),

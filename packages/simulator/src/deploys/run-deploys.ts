@@ -1,5 +1,6 @@
 /** Runs one simulation of real nodes whose lists of peers are changed node by node, under load and faults. */
 import { type EngineMessage, Random, type StateMachine } from '@synod/core';
+import { parseKnown, parseObject } from '@synod/core/toolkit';
 import { loadEngine } from '@synod/node';
 import type { RuntimeRunOptions } from '../run-runtime.js';
 import { RuntimeCluster } from '../runtime-cluster.js';
@@ -27,6 +28,9 @@ export async function runDeploys<Message extends EngineMessage, State extends St
   subject: RuntimeSubject<Message, State, Result>,
   options: RuntimeRunOptions = {},
 ): Promise<ScriptReport<DeployScript>> {
+  parseKnown(options, 'options', ['log']);
+  parseObject(script, 'script');
+  parseObject(subject, 'subject');
   // A run cannot wait for real files.
   await Promise.all([loadEngine('raft'), loadEngine('paxos')]);
   const world = new World(options.log);
