@@ -119,7 +119,8 @@ async function restartOneNode(cwd, program, meanwhile, times = 1) {
       await setTimeout(50);
     }
   };
-  process.prependOnceListener('exit', () => nodes.map(kill));
+  const killAll = () => Promise.all(nodes.map(kill));
+  process.prependOnceListener('exit', killAll);
   try {
     for (const id of ids) start(id);
     await printed(ids);
@@ -128,7 +129,8 @@ async function restartOneNode(cwd, program, meanwhile, times = 1) {
     start('n1');
     await printed(['n1']);
   } finally {
-    await Promise.all(nodes.map(kill));
+    await killAll();
+    process.off('exit', killAll);
     fs.closeSync(output);
   }
   return lines();

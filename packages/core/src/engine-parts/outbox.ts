@@ -10,8 +10,10 @@ import type { EngineEvent } from '../engine/events.js';
 import type { LogIndex } from '../ids.js';
 
 /** Messages that wait for one save and all earlier ones. */
-interface HeldMessages<Message> {
+export interface HeldMessages<Message> {
+  /** Sequence number of the save. */
   readonly sequence: number;
+  /** The messages, in order. */
   readonly messages: Message[];
 }
 
