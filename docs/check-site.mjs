@@ -29,7 +29,7 @@ const searches = {
   'raft vs paxos': '/guide/raft-and-paxos',
   docker: '/guide/deployment',
   tls: '/guide/security',
-  'add node': '/guide/running-a-cluster',
+  'add node': '/guide/members',
   backup: '/guide/backup',
   prometheus: '/guide/monitoring',
   'disk full': '/guide/storage',
