@@ -66,7 +66,8 @@ export function otherEpoch(view: ClusterView): Symptom | undefined {
   const own = runningMembers(view).filter((id) => !others.includes(id));
   const areMembers = others.every((id) => view.members.includes(id));
   const prevails = view.leader !== undefined && (areMembers || own.length > others.length);
-  const [us, them] = [formatList(own), formatList(others)];
+  const us = formatList(own);
+  const them = formatList(others);
   const { replace } = adviceFor(view);
   const remedy = (ids: readonly NodeId[]) =>
     `stop ${formatList(ids)}. Then put its earlier directory back, or ${replace(ids[0] ?? 'ID')}`;
