@@ -55,6 +55,8 @@ it.skipIf(process.platform === 'win32')(
   async () => {
     const wal = await openWalDirectory(directory, { segmentBytesMax: 4096 });
     const storage: NodeStorage = wal;
+    // Without a thread, the pool would stay full for all later tests of this process.
+    expect(wal.lastSyncMs).toBeDefined();
     await storeSnapshot(wal, 1, Uint8Array.of(1));
     await withFullPool(async () => {
       for (let index = 1; index <= 6; index++) {
@@ -183,7 +185,7 @@ it('never writes through a closed file, whose descriptor another file may have',
 });
 
 it('uses the pool where no thread can be started', async () => {
-  onTestFinished(refuseThreads());
+  refuseThreads();
   const storage = await openWalDirectory(directory);
   expect(storage.lastSyncMs).toBeUndefined();
   await storage.save(writeOf([entryOf(1)]));

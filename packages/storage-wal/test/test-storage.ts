@@ -1,6 +1,7 @@
 /** Test helpers for storages. */
 import type { DurableWrite, Entry, NodeStorage } from '@synod/core';
 import { SimulatedDrive } from '@synod/testing';
+import { onTestFinished } from 'vitest';
 import { openWal, type WalSettings, type WalStorage } from '../src/index.js';
 import { snapshotMeta } from './durable-model.js';
 
@@ -57,13 +58,14 @@ export function sharedFlag(): Int32Array {
   return new Int32Array(new SharedArrayBuffer(4));
 }
 
-/** Makes the start of threads fail. Returns a function that ends this. */
-export function refuseThreads(): () => void {
+/** Makes the start of threads fail until the end of the test. */
+export function refuseThreads(): void {
   const threads = process.getBuiltinModule('node:worker_threads');
   const { Worker } = threads;
   const construct = () => {
     throw new Error('threads are not allowed');
   };
   Object.assign(threads, { Worker: new Proxy(Worker, { construct }) });
-  return () => void Object.assign(threads, { Worker });
+  // These hooks run in reverse order, so a disk fault that the test adds later is removed first.
+  onTestFinished(() => void Object.assign(threads, { Worker }));
 }
