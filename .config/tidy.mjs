@@ -3,6 +3,7 @@
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import ts from 'typescript';
+import { markdownProblems } from './markdown.mjs';
 import { projectFiles, root, workspaces } from './pm.mjs';
 
 const pure = ['core', 'integrity', 'balancer', 'raft', 'paxos', 'linearizability'];
@@ -63,7 +64,7 @@ function checkFile(file) {
   if (content.includes(0)) return;
   const text = content.toString('utf8');
   checkMachineNames(file, text);
-  if (file.endsWith('.md')) checkLinks(file, text);
+  if (file.endsWith('.md')) checkMarkdown(file, text);
   const match = /^(packages|apps)\/([^/]+)\/src\/.*\.tsx?$/.exec(file);
   if (match === null || /\.test\.tsx?$/.test(file)) return;
   const source = ts.createSourceFile(file, text, ts.ScriptTarget.ES2022, true);
@@ -97,31 +98,9 @@ function checkMachineNames(file, text) {
   }
 }
 
-// Finds most dead links without building the site. Only `npm run docs` checks links into the API reference.
-function checkLinks(file, text) {
-  for (const { 1: link, index } of text.matchAll(/\]\((?!\w+:|\/api\/)([\w./#-]+)\)/g)) {
-    const [page, anchor] = link.split('#');
-    const target = filesOfPage(file, page).find((candidate) => fs.existsSync(candidate));
-    if (target === undefined || (anchor !== undefined && !hasHeading(target, anchor)))
-      report(file, text.slice(0, index).split('\n').length, `the link ${link} has no target`);
-  }
-}
-
-/** Returns the files that a link may refer to, in the repository or on the site. */
-function filesOfPage(from, page) {
-  if (page === '') return [path.join(root, from)];
-  const folders = page.startsWith('/') ? ['.', 'docs', 'docs/public'] : [path.dirname(from)];
-  const bases = folders.map((folder) =>
-    path.join(root, folder, page.replace('/packages/cluster', '/apps/cluster')),
-  );
-  return bases.flatMap((base) => [`${base}.md`, `${base}/README.md`, base]);
-}
-
-// Compares only letters and digits, because GitHub and VitePress treat punctuation differently.
-function hasHeading(file, anchor) {
-  const letters = (text) => text.toLowerCase().replace(/[^a-z0-9]/g, '');
-  const headings = file.endsWith('.md') ? fs.readFileSync(file, 'utf8').match(/^#+ .*/gm) : null;
-  return headings?.map(letters).includes(letters(anchor)) ?? false;
+function checkMarkdown(file, text) {
+  for (const { index, message } of markdownProblems(file, text))
+    report(file, text.slice(0, index).split('\n').length, message);
 }
 
 function checkParameterComments(file, text) {

@@ -1,6 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { defineConfig } from 'vitepress';
+// biome-ignore lint/correctness/useImportExtensions: the file has this extension
+import { anchorOf } from '../../.config/markdown.mjs';
 import { writePackagePages } from '../package-pages.js';
+import { translateLinks } from './links.js';
 import { search } from './search.js';
 import { apiSidebar, page, sidebar } from './sidebar.js';
 
@@ -41,8 +44,10 @@ export default defineConfig({
     ['style', {}, '#local-search .DocSearch-Button-Keys { display: none }'],
   ],
   markdown: {
-    // The search renders every page a second time, and most of that time goes into highlighting.
+    anchor: { slugify: anchorOf },
     config(markdown) {
+      markdown.use(translateLinks);
+      // The search renders every page a second time, and most of that time goes into highlighting.
       const { highlight } = markdown.options;
       const results = new Map<string, string>();
       markdown.options.highlight = (...block) => {

@@ -31,7 +31,7 @@ export function requireSite(context: TestContext): void {
   requireProgram(context, 'prometheus', 'prometheus');
 }
 
-/** Returns the shell code blocks of one section of a guide. */
+/** Returns the steps in one section of a guide: its code blocks of the type `sh`. Other scripts have the type `bash`. */
 export async function stepsOf(guide: string, heading: string): Promise<string[]> {
   const text = await fs.readFile(path.join(repository, `docs/guide/${guide}.md`), 'utf8');
   const section = text.split('\n## ').find((each) => each.startsWith(heading)) ?? '';
