@@ -35,8 +35,8 @@ export default defineConfig({
   cleanUrls: true,
   // Keeps the configuration and the list of pages out of each page.
   metaChunk: true,
-  // Tables and outputs that guides include, and the text that TypeDoc puts into the index of the API reference.
-  srcExclude: ['generated/**', 'api-index.md'],
+  // The list of guides, which is the sidebar here, and the text that TypeDoc puts into the index of the API reference.
+  srcExclude: ['guide/README.md', 'api-index.md'],
   head: [
     ['link', { rel: 'icon', href: logo }],
     ['style', {}, styles],

@@ -11,6 +11,7 @@ import { encodeHardState } from '@synod/raft';
 import { nodeFileSystem, openWal } from '@synod/storage-wal';
 import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { expectGeneratedPart } from '../../.config/generated-part.js';
 
 const program = fileURLToPath(new URL('../../apps/cluster/dist/main.js', import.meta.url));
 const storedBackup = new URL('../../apps/cluster/test/golden/backup-v1.hex', import.meta.url);
@@ -56,6 +57,10 @@ async function shown(...args: readonly string[]): Promise<string> {
   return `$ synod ${args.join(' ')}\n${synod.output}${code === 0 ? '' : `(exit code ${code})\n`}`;
 }
 
+function expectOutput(guide: string, name: string, output: string): void {
+  expectGeneratedPart(guide, name, ['```text', output.trimEnd(), '```'].join('\n'));
+}
+
 async function damage(change: (bytes: Buffer) => Buffer): Promise<void> {
   const file = path.join(folder, log);
   await fs.writeFile(file, change(await fs.readFile(file)));
@@ -64,7 +69,7 @@ async function damage(change: (bytes: Buffer) => Buffer): Promise<void> {
 it('an intact log is verified and printed', async () => {
   await createNode();
   const output = [await shown('wal', 'verify', 'n1'), await shown('wal', 'dump', 'n1', '--from', '3')];
-  await expect(output.join('\n')).toMatchFileSnapshot('../generated/wal-whole.txt');
+  expectOutput('wal-tools.md', 'wal-whole', output.join('\n'));
 });
 
 it('a torn tail is reported', async () => {
@@ -72,7 +77,7 @@ it('a torn tail is reported', async () => {
   await fs.rm(path.join(folder, 'n1/log-end'));
   await damage((bytes) => bytes.subarray(0, -5));
   const output = [await shown('wal', 'verify', 'n1')];
-  await expect(output.join('\n')).toMatchFileSnapshot('../generated/wal-torn.txt');
+  expectOutput('wal-tools.md', 'wal-torn', output.join('\n'));
 });
 
 it('damaged acknowledged data is reported, with what a recovery would lose', async () => {
@@ -82,7 +87,7 @@ it('damaged acknowledged data is reported, with what a recovery would lose', asy
     return bytes;
   });
   const output = [await shown('wal', 'verify', 'n1'), await shown('recover-quorum', '--data', 'n1')];
-  await expect(output.join('\n')).toMatchFileSnapshot('../generated/wal-corrupt.txt');
+  expectOutput('wal-tools.md', 'wal-corrupt', output.join('\n'));
 });
 
 it('a backup is verified, and a cluster is restored from it', async () => {
@@ -94,9 +99,9 @@ it('a backup is verified, and a cluster is restored from it', async () => {
   ];
   // The revision comes from the clock.
   const printed = output.join('\n').replace(/revision \d{16}/, 'revision 1798329600000000');
-  await expect(printed).toMatchFileSnapshot('../generated/backup-restored.txt');
+  expectOutput('backup.md', 'backup-restored', printed);
   bytes[100] = (bytes[100] ?? 0) ^ 1;
   await fs.writeFile(path.join(folder, 'tuesday.backup'), bytes);
   const refused = await shown('restore', 'tuesday.backup', '--data', 'never');
-  await expect(refused).toMatchFileSnapshot('../generated/backup-damaged.txt');
+  expectOutput('backup.md', 'backup-damaged', refused);
 });

@@ -7,28 +7,29 @@ import { describePaxosMessage, describeRaftMessage } from '@synod/dashboard/desc
 import { createMultiPaxosEngine, multiPaxosMessageCodec } from '@synod/paxos';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { describe, expect, it } from 'vitest';
+import { expectGeneratedPart } from '../../.config/generated-part.js';
 import { TracedCluster, type TracedEngine } from './traced-cluster.js';
 
 const raft = { create: createRaftEngine, codec: raftMessageCodec, words: describeRaftMessage };
 const paxos = { create: createMultiPaxosEngine, codec: multiPaxosMessageCodec, words: describePaxosMessage };
 
 describe('the messages of the engines', () => {
-  it('in a normal write', async () => {
-    await expectTables('normal-write', normalWrite(raft), normalWrite(paxos));
+  it('in a normal write', () => {
+    expectTables('normal-write', normalWrite(raft), normalWrite(paxos));
   });
 
-  it('when the leader fails and one other node has its last value', async () => {
-    await expectTables('leader-loss', leaderLoss(raft), leaderLoss(paxos));
+  it('when the leader fails and one other node has its last value', () => {
+    expectTables('leader-loss', leaderLoss(raft), leaderLoss(paxos));
   });
 
-  it('when a partitioned leader returns', async () => {
-    await expectTables('healed-partition', healedPartition(raft), healedPartition(paxos));
+  it('when a partitioned leader returns', () => {
+    expectTables('healed-partition', healedPartition(raft), healedPartition(paxos));
   });
 });
 
-async function expectTables(situation: string, ofRaft: string, ofPaxos: string): Promise<void> {
-  await expect(ofRaft).toMatchFileSnapshot(`../generated/${situation}-raft.md`);
-  await expect(ofPaxos).toMatchFileSnapshot(`../generated/${situation}-paxos.md`);
+function expectTables(situation: string, ofRaft: string, ofPaxos: string): void {
+  expectGeneratedPart('raft-and-paxos.md', `${situation}-raft`, ofRaft);
+  expectGeneratedPart('raft-and-paxos.md', `${situation}-paxos`, ofPaxos);
 }
 
 function normalWrite<Message extends EngineMessage>(engine: TracedEngine<Message>): string {

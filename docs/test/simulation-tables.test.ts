@@ -5,6 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expectedSituations, faultKinds } from '@synod/testing/simulation';
 import { expect, it } from 'vitest';
+import { expectGeneratedPart } from '../../.config/generated-part.js';
 
 const folder = new URL('../../packages/testing/src/simulation/', import.meta.url);
 const sources = readdirSync(folder, { recursive: true, encoding: 'utf8' })
@@ -19,7 +20,7 @@ const faultInterface =
   /\/\*\*((?:(?!\*\/)[\s\S])+)\*\/\s*export interface \w+ \{\s*(?:\/\*\*[^*]*\*\/\s*)?readonly type: '(\w+)';([^{}]*)\}/g;
 const nameMember = /\/\*\*((?:(?!\*\/)[\s\S])+)\*\/\s*\|\s*'([^']+)'/g;
 
-it('the table of faults contains all kinds with their comments', async () => {
+it('the table of faults contains all kinds with their comments', () => {
   const members = new Map<string, readonly [string, string]>();
   for (const source of sources) {
     for (const [, comment = '', kind = '', fields = ''] of [
@@ -35,24 +36,22 @@ it('the table of faults contains all kinds with their comments', async () => {
     const [comment, fields] = members.get(kind) ?? ['', ''];
     return `| \`${kind}\` | ${comment} | ${fields} |`;
   });
-  await expect(table(['fault', 'what happens', 'parameters'], rows)).toMatchFileSnapshot(
-    '../generated/faults.md',
-  );
+  expectGeneratedPart('simulation.md', 'faults', table(['fault', 'what happens', 'parameters'], rows));
 });
 
-it('the table of rules contains all invariants', async () => {
+it('the table of rules contains all invariants', () => {
   const source = sources.find((text) => text.includes('export type InvariantName =')) ?? '';
   const union = /export type InvariantName =([\s\S]*?);/.exec(source)?.[1] ?? '';
   const rules = [...union.matchAll(nameMember)];
   expect(rules.length).toBeGreaterThan(10);
   expect(rules.length).toBe([...union.matchAll(/\|\s*'/g)].length);
   const rows = rules.map(([, comment = '', name = '']) => `| ${name} | ${sentence(comment)} |`);
-  await expect(table(['rule', 'meaning'], rows)).toMatchFileSnapshot('../generated/rules.md');
+  expectGeneratedPart('simulation.md', 'rules', table(['rule', 'meaning'], rows));
 });
 
-it('the list of situations is complete', async () => {
+it('the list of situations is complete', () => {
   expect(new Set(expectedSituations).size).toBe(expectedSituations.length);
-  await expect(`${expectedSituations.join(' · ')}\n`).toMatchFileSnapshot('../generated/situations.md');
+  expectGeneratedPart('simulation.md', 'situations', expectedSituations.join(' · '));
 });
 
 function sentence(comment: string): string {

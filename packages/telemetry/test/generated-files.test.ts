@@ -1,5 +1,6 @@
 /** The generated files must match the definitions. To update them: `npm run tool -- vitest packages/telemetry -u`. */
 import { expect, it } from 'vitest';
+import { expectGeneratedPart } from '../../../.config/generated-part.js';
 import { stringify } from 'yaml';
 import { metricDefinitions, metricSections } from '../src/metrics/definitions.js';
 import { alertDefinitions, grafanaDashboard, prometheusRules } from '../src/monitoring.js';
@@ -16,7 +17,7 @@ it('Grafana dashboard', async () => {
   );
 });
 
-it('reference of the metrics', async () => {
+it('reference of the metrics', () => {
   const lines = Object.entries(metricSections).flatMap(([title, metrics]) => [
     `### ${title}\n\n| name | type | labels | meaning |\n|---|---|---|---|`,
     ...Object.entries(metrics).map(
@@ -25,10 +26,10 @@ it('reference of the metrics', async () => {
     ),
     '',
   ]);
-  await expect(lines.join('\n')).toMatchFileSnapshot('../../../docs/generated/metrics.md');
+  expectGeneratedPart('monitoring.md', 'metrics', lines.join('\n'));
 });
 
-it('alert guide', async () => {
+it('alert guide', () => {
   const paragraphs = alertDefinitions.flatMap((alert) => [
     `## ${alert.name}`,
     `Severity: ${alert.severity}. Fires ${alert.for === '0s' ? 'as soon as this expression is true' : `when this expression has been true for ${alert.for}`}:`,
@@ -36,7 +37,7 @@ it('alert guide', async () => {
     `**What it means.** ${alert.summary.replace(/\{\{ \$labels\.(\w+) \}\}/g, '`$1`')}. ${alert.meaning}`,
     `**What to do.** ${alert.action}`,
   ]);
-  await expect(`${paragraphs.join('\n\n')}\n`).toMatchFileSnapshot('../../../docs/generated/alerts.md');
+  expectGeneratedPart('alerts.md', 'alerts', paragraphs.join('\n\n'));
 });
 
 it('alerts use only defined metrics', () => {

@@ -13,6 +13,7 @@ import { createAuthority, issueCertificate } from '@synod/transport-ws/certifica
 import { machine, open } from 'synod';
 import { openCluster } from 'synod/testing';
 import { afterAll, describe, expect, it, vi } from 'vitest';
+import { expectGeneratedPart } from '../../../../.config/generated-part.js';
 import { startNode } from '../node/node-host.js';
 import { translatedFlags } from './etcd-flags.js';
 import { readFlags, settingNames, variableOf } from './flags.js';
@@ -246,7 +247,7 @@ describe('the generated files', async () => {
     );
   });
 
-  it('have a row of every setting in the reference', async () => {
+  it('have a row of every setting in the reference', () => {
     const programs = { library: 'applications', node: '`synod node`', etcd: '`synod etcd`' };
     const defaultOf = (name: SettingName, program?: Program) => {
       const value = parseSettings({}, 'program', program && { program })[name];
@@ -297,6 +298,6 @@ describe('the generated files', async () => {
           .map((name) => [spellSetting(name, 'node'), spellSetting(name)].map((each) => `\`${each}\``)),
       ),
     ];
-    await expect(page.join('\n')).toMatchFileSnapshot('../../../../docs/generated/settings.md');
+    expectGeneratedPart('settings.md', 'settings', page.join('\n'));
   });
 });

@@ -10,6 +10,7 @@ import { createMultiPaxosEngine, type QuorumRule, QuorumSystem } from '@synod/pa
 import { createRaftEngine } from '@synod/raft';
 import { type Conditions, runScript, type Script } from '@synod/testing/simulation';
 import { expect, it } from 'vitest';
+import { expectGeneratedPart } from '../../../../../.config/generated-part.js';
 import { quantile } from '../../measuring.js';
 import { observeEffects, paxosSubject, raftSubject, type SimulationSubject } from '../engine-subjects.js';
 
@@ -68,7 +69,7 @@ function measure(quorums: QuorumRule, slow: readonly string[]): CommitLatency {
   return measureCommitLatency({ ...subject, engine }, slow, 1);
 }
 
-it('phase-2 quorums of two nodes wait only for the fastest follower', async () => {
+it('phase-2 quorums of two nodes wait only for the fastest follower', () => {
   const found = slowFollowers.map((slow) => ({
     slow: slow.length,
     majority: measure(rules['majorities (3 and 3)'], slow),
@@ -93,9 +94,7 @@ it('phase-2 quorums of two nodes wait only for the fastest follower', async () =
     '| --- | --- | --- | --- | --- |',
     ...rows,
   ];
-  await expect(`${table.join('\n')}\n`).toMatchFileSnapshot(
-    '../../../../../docs/generated/flexible-quorums.md',
-  );
+  expectGeneratedPart('raft-and-paxos.md', 'flexible-quorums', table.join('\n'));
 });
 
 it.each([10, 40])('a commit takes one round trip and one sync if messages take %d ms', (delayMs) => {

@@ -16,6 +16,7 @@ import {
   type Script,
 } from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
+import { expectGeneratedPart } from '../../../../../.config/generated-part.js';
 import { observeEffects, paxosSubject, raftSubject, type SimulationSubject } from '../engine-subjects.js';
 
 /** A situation: which links fail, and when. */
@@ -230,7 +231,7 @@ describe.each([
   });
 });
 
-it('the table in the guide is up to date', async () => {
+it('the table in the guide is up to date', () => {
   const rows = runs.flatMap(({ situation, byEngine }) =>
     byEngine.map(({ engine, runs: each }) => row(situation.name, engine, each)),
   );
@@ -239,9 +240,7 @@ it('the table in the guide is up to date', async () => {
     '| --- | --- | --- | --- | --- | --- | --- |',
     ...rows,
   ];
-  await expect(`${table.join('\n')}\n`).toMatchFileSnapshot(
-    '../../../../../docs/generated/partial-connectivity.md',
-  );
+  expectGeneratedPart('raft-and-paxos.md', 'partial-connectivity', table.join('\n'));
 });
 
 function row(situation: string, engine: string, each: readonly PartialRun[]): string {
