@@ -1,5 +1,5 @@
 // `npm run tool -- simulation-coverage [SEEDS TICKS]`: lists the branches of the Raft engine that fault injection runs
-// never reach. The list is written to docs/guide/simulation-coverage.md, with a reason for each branch from
+// never reach. The list is written to apps/lab/src/simulate/engine-coverage.md, with a reason for each branch from
 // simulation-coverage-reasons.json. A reason applies to the source lines that contain its `text` (only within its
 // `file`, if it names one). Branches without a reason are shown as unexplained, and reasons that match no branch are
 // reported.
@@ -8,7 +8,7 @@ import * as path from 'node:path';
 import { pnpm, readJson, root, say, setup } from './pm.mjs';
 
 const [seeds = '100', ticks = '1000'] = process.argv.slice(2);
-const page = path.join(root, 'docs/guide/simulation-coverage.md');
+const page = path.join(root, 'apps/lab/src/simulate/engine-coverage.md');
 const coverageDirectory = '.config/.cache/simulation-coverage';
 const reasons = readJson(path.join(root, '.config/simulation-coverage-reasons.json'));
 
@@ -124,12 +124,9 @@ function pageLines() {
   ];
 }
 
-/**
- * Formats code for a table cell. A vertical bar would end the cell, and the site generator would interpret double
- * braces.
- */
+/** Formats code for a table cell, which a vertical bar would end. */
 function codeSpan(text) {
   const short = text.length > 90 ? `${text.slice(0, 89)}…` : text;
   const safe = short.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('|', '&#124;');
-  return `<code v-pre>${safe}</code>`;
+  return `<code>${safe}</code>`;
 }

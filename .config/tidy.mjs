@@ -49,6 +49,7 @@ const files = projectFiles();
 for (const file of files) checkFile(file);
 for (const workspace of workspaces()) checkWorkspace(workspace);
 checkToolFiles();
+checkListOfGuides();
 for (const problem of problems) console.error(problem);
 console.log(`tidy: ${files.length} files, ${problems.length} problems`);
 process.exitCode = problems.length > 0 ? 1 : 0;
@@ -218,6 +219,14 @@ function checkToolFiles() {
     const name = path.basename(file);
     if (directory === '.config' && name !== 'README.md' && !readme.includes(`\`${name}\``))
       report('.config/README.md', 1, `has no line about ${name}`);
+  }
+}
+
+function checkListOfGuides() {
+  const list = 'docs/guide/README.md';
+  const text = fs.readFileSync(path.join(root, list), 'utf8');
+  for (const file of files.filter((each) => each.startsWith('docs/guide/') && each !== list)) {
+    if (!text.includes(`(./${path.basename(file)})`)) report(list, 1, `has no link to ${file}`);
   }
 }
 

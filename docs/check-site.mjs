@@ -13,8 +13,8 @@ const searches = {
   cron: '/guide/cron-jobs',
   'how to run a scheduled task only once': '/guide/cron-jobs',
   sharding: '/guide/share-work',
-  'next.js': '/guide/nextjs',
-  migration: '/guide/replace-etcd',
+  'next.js': '/guide/frameworks',
+  migration: '/guide/etcd-command',
   'graceful shutdown': '/guide/graceful-shutdown',
   withLock: '/api/interfaces/@synod/etcd-client/Client',
   'leader election': '/guide/leader-election',
@@ -23,7 +23,7 @@ const searches = {
   'service discovery': '/guide/service-discovery',
   zookeeper: '/guide/coming-from',
   idempotency: '/packages/synod',
-  'test state machine': '/guide/testing-your-state-machine',
+  'test state machine': '/guide/testing-your-application',
   'load balancing': '/guide/balancing',
   websocket: '/packages/transport-ws',
   'raft vs paxos': '/guide/raft-and-paxos',
@@ -39,7 +39,7 @@ const searches = {
   compaction: '/guide/etcd-api',
   kubernetes: '/guide/kubernetes',
   'feature flags': '/guide/feature-flags',
-  'migrate from etcd': '/guide/replace-etcd',
+  'migrate from etcd': '/guide/etcd-command',
 };
 
 const files = readdirSync(site, { recursive: true, withFileTypes: true })

@@ -1,9 +1,6 @@
 // What the site's search finds, and in which order. check-site.mjs tries it with typical queries.
 import { searchWords } from './search-words.js';
 
-/** The generated lists that "How Synod is tested" links to. They mention nearly every term, and explain none. */
-const lists = /^guide\/([\w-]+-bugs|\w+-scenarios|simulation-coverage)\.md$/;
-
 /** Options of VitePress's local search. Functions in `miniSearch` reach the browser as text, so they use no outer names. */
 export const search = {
   _render: render,
@@ -34,7 +31,7 @@ export const search = {
         // The API reference comes last, unless the query is a name such as `openNode`.
         if (id.includes('/api/')) return /[a-z][A-Z]/.test(title) ? 0.7 : 0.2;
         // Overviews and pages for contributors mention many subjects in passing.
-        if (/\/(guide\/(decisions|simulation|where-to-change-what))?#/.test(id)) return 0.5;
+        if (/\/(guide\/(decisions|how-synod-is-tested|where-to-change-what))?#/.test(id)) return 0.5;
         // The start of a page says what it is about. The codes of errors are explained in long tables.
         return titles.length === 0 || /#(errors|findings)$/.test(id) ? 2 : 1;
       },
@@ -44,7 +41,6 @@ export const search = {
 
 /** Returns the HTML of a page for the index. */
 function render(source, env, markdown) {
-  if (lists.test(env.relativePath)) return '';
   if (env.relativePath.startsWith('api/')) return renderReference(source);
   const words = searchWords[/^guide\/(.*)\.md$/.exec(env.relativePath)?.[1]] ?? '';
   return markdown.render(source, env).replace('</h1>', `</h1>${` ${words} `.repeat(4)}`);

@@ -1,5 +1,5 @@
 /**
- * Runs the examples of the guides "Reliable delivery" and "Testing your state machine"
+ * Runs the examples of the guides "Reliable delivery" and "Testing your application under faults"
  * against the built packages. The last includes their output;
  * update it with `vitest -u` after a change of the engine or the simulator.
  */

@@ -1,5 +1,5 @@
 /**
- * Output of the log and backup tools for the guides "Backup and restore" and "Inspecting a log". The tests run
+ * Output of the log and backup tools for the guides to backups and to the write-ahead log. The tests run
  * the built command line on directories with fixed contents. `vitest -u` updates the output.
  */
 import * as fs from 'node:fs/promises';
@@ -10,7 +10,7 @@ import { encodeTransaction } from '@synod/etcd-server/internal';
 import { encodeHardState } from '@synod/raft';
 import { nodeFileSystem, openWal } from '@synod/storage-wal';
 import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, it } from 'vitest';
 import { expectGeneratedPart } from '../../.config/generated-part.js';
 
 const program = fileURLToPath(new URL('../../apps/cluster/dist/main.js', import.meta.url));
@@ -69,7 +69,7 @@ async function damage(change: (bytes: Buffer) => Buffer): Promise<void> {
 it('an intact log is verified and printed', async () => {
   await createNode();
   const output = [await shown('wal', 'verify', 'n1'), await shown('wal', 'dump', 'n1', '--from', '3')];
-  expectOutput('wal-tools.md', 'wal-whole', output.join('\n'));
+  expectOutput('storage.md', 'wal-whole', output.join('\n'));
 });
 
 it('a torn tail is reported', async () => {
@@ -77,7 +77,7 @@ it('a torn tail is reported', async () => {
   await fs.rm(path.join(folder, 'n1/log-end'));
   await damage((bytes) => bytes.subarray(0, -5));
   const output = [await shown('wal', 'verify', 'n1')];
-  expectOutput('wal-tools.md', 'wal-torn', output.join('\n'));
+  expectOutput('storage.md', 'wal-torn', output.join('\n'));
 });
 
 it('damaged acknowledged data is reported, with what a recovery would lose', async () => {
@@ -87,7 +87,7 @@ it('damaged acknowledged data is reported, with what a recovery would lose', asy
     return bytes;
   });
   const output = [await shown('wal', 'verify', 'n1'), await shown('recover-quorum', '--data', 'n1')];
-  expectOutput('wal-tools.md', 'wal-corrupt', output.join('\n'));
+  expectOutput('storage.md', 'wal-corrupt', output.join('\n'));
 });
 
 it('a backup is verified, and a cluster is restored from it', async () => {

@@ -1,5 +1,5 @@
 /**
- * The tables of the guide "Simulator" are generated from the comments of the source. After changes of the
+ * The tables of the guide "How Synod is tested" are generated from the comments of the source. After changes of the
  * source, update them with `vitest -u`.
  */
 import { readdirSync, readFileSync } from 'node:fs';
@@ -36,7 +36,11 @@ it('the table of faults contains all kinds with their comments', () => {
     const [comment, fields] = members.get(kind) ?? ['', ''];
     return `| \`${kind}\` | ${comment} | ${fields} |`;
   });
-  expectGeneratedPart('simulation.md', 'faults', table(['fault', 'what happens', 'parameters'], rows));
+  expectGeneratedPart(
+    'how-synod-is-tested.md',
+    'faults',
+    table(['fault', 'what happens', 'parameters'], rows),
+  );
 });
 
 it('the table of rules contains all invariants', () => {
@@ -46,12 +50,12 @@ it('the table of rules contains all invariants', () => {
   expect(rules.length).toBeGreaterThan(10);
   expect(rules.length).toBe([...union.matchAll(/\|\s*'/g)].length);
   const rows = rules.map(([, comment = '', name = '']) => `| ${name} | ${sentence(comment)} |`);
-  expectGeneratedPart('simulation.md', 'rules', table(['rule', 'meaning'], rows));
+  expectGeneratedPart('how-synod-is-tested.md', 'rules', table(['rule', 'meaning'], rows));
 });
 
 it('the list of situations is complete', () => {
   expect(new Set(expectedSituations).size).toBe(expectedSituations.length);
-  expectGeneratedPart('simulation.md', 'situations', expectedSituations.join(' · '));
+  expectGeneratedPart('how-synod-is-tested.md', 'situations', expectedSituations.join(' · '));
 });
 
 function sentence(comment: string): string {

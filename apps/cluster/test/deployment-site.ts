@@ -34,7 +34,7 @@ export function requireSite(context: TestContext): void {
 /** Returns the steps in one section of a guide: its code blocks of the type `sh`. Other scripts have the type `bash`. */
 export async function stepsOf(guide: string, heading: string): Promise<string[]> {
   const text = await fs.readFile(path.join(repository, `docs/guide/${guide}.md`), 'utf8');
-  const section = text.split('\n## ').find((each) => each.startsWith(heading)) ?? '';
+  const section = text.split(/^###? /m).find((each) => each.startsWith(heading)) ?? '';
   const steps = [...section.matchAll(/```sh\n(.*?)```/gs)].map(([, script]) => `set -e\n${script}`);
   expect(steps, heading).not.toEqual([]);
   return steps;

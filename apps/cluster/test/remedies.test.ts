@@ -30,7 +30,7 @@ test.for([
     await expect.poll(() => nodes[0]?.process.output).toContain('expires within 5 days');
     if (!isApplication) await site.monitor();
     const writers = [site.write()];
-    const [renew = ''] = await stepsOf('rotation', 'Renew the certificates');
+    const [renew = ''] = await stepsOf('security', 'Renew the certificates');
     const advice = await remedyFor(site, /expires within/);
     await reload(site, nodes, isApplication ? renew : advice.replace('DIR', 'secrets'));
     await expect
@@ -45,11 +45,11 @@ test.for([
       await site.restart(nodes, at);
       if (!isApplication) await site.expectScraped();
     };
-    for (const [at, step] of (await stepsOf('rotation', 'Change the certificate authority')).entries()) {
+    for (const [at, step] of (await stepsOf('security', 'Change the certificate authority')).entries()) {
       await reload(site, nodes, step);
       await restart(at);
     }
-    for (const step of await stepsOf('rotation', 'Change the tokens')) {
+    for (const step of await stepsOf('security', 'Change the tokens')) {
       await site.operate(step);
       for (const at of nodes.keys()) await restart(at);
     }

@@ -1,4 +1,4 @@
-/** Runs the guide "Operate the StatefulSet" against a real control plane. Part of `npm test -- --long`. */
+/** Runs "Operate the StatefulSet" of the deployment guide against a real control plane. Part of `npm test -- --long`. */
 import { cleanUp, requireKubernetes, waitFor } from '@synod/testing/processes';
 import { issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, expect, test } from 'vitest';
@@ -15,7 +15,7 @@ test('rollouts, a lost volume, scaling and cert-manager fail no write', {
   requireKubernetes(context);
   const site = await Site.create({ ...kubernetes(false), preStopMs: 2000 });
   const cluster = new KubernetesSite(site);
-  const scriptOf = async (heading: string) => (await stepsOf('statefulset', heading)).join('');
+  const scriptOf = async (heading: string) => (await stepsOf('deployment', heading)).join('');
   const rollOut = async (image: string) =>
     site.startScript(`sed -i 's/image: .*/image: ${image}/' kubernetes.yaml\n${await scriptOf('Roll out')}`);
   const expectVoters = async (ids: string) => {

@@ -9,7 +9,7 @@ import { describe, expect, it } from 'vitest';
 import { paxosScenarioEngine } from './paxos-scenario-engine.js';
 
 const folder = new URL('./scenarios/', import.meta.url);
-const page = new URL('../../../docs/guide/paxos-scenarios.md', import.meta.url);
+const page = new URL('./scenarios.md', import.meta.url);
 const update = process.env.UPDATE_SCENARIOS === '1';
 const names = readdirSync(fileURLToPath(folder))
   .filter((name) => name.endsWith('.txt'))

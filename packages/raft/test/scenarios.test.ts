@@ -10,7 +10,7 @@ import { raftScenarioEngine } from './raft-scenario-engine.js';
 import { type Counterpart, type Suite, suites } from './tests-of-other-libraries.js';
 
 const folder = new URL('./scenarios/', import.meta.url);
-const page = new URL('../../../docs/guide/raft-scenarios.md', import.meta.url);
+const page = new URL('./scenarios.md', import.meta.url);
 const packages = new URL('../../', import.meta.url);
 const update = process.env.UPDATE_SCENARIOS === '1';
 const names = readdirSync(fileURLToPath(folder))

@@ -1,7 +1,7 @@
 /** The generated files must match the definitions. To update them: `npm run tool -- vitest packages/telemetry -u`. */
 import { expect, it } from 'vitest';
-import { expectGeneratedPart } from '../../../.config/generated-part.js';
 import { stringify } from 'yaml';
+import { expectGeneratedPart } from '../../../.config/generated-part.js';
 import { metricDefinitions, metricSections } from '../src/metrics/definitions.js';
 import { alertDefinitions, grafanaDashboard, prometheusRules } from '../src/monitoring.js';
 
@@ -31,13 +31,13 @@ it('reference of the metrics', () => {
 
 it('alert guide', () => {
   const paragraphs = alertDefinitions.flatMap((alert) => [
-    `## ${alert.name}`,
+    `### ${alert.name}`,
     `Severity: ${alert.severity}. Fires ${alert.for === '0s' ? 'as soon as this expression is true' : `when this expression has been true for ${alert.for}`}:`,
     `\`\`\`text\n${alert.expr}\n\`\`\``,
     `**What it means.** ${alert.summary.replace(/\{\{ \$labels\.(\w+) \}\}/g, '`$1`')}. ${alert.meaning}`,
     `**What to do.** ${alert.action}`,
   ]);
-  expectGeneratedPart('alerts.md', 'alerts', paragraphs.join('\n\n'));
+  expectGeneratedPart('monitoring.md', 'alerts', paragraphs.join('\n\n'));
 });
 
 it('alerts use only defined metrics', () => {

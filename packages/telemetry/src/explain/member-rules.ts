@@ -13,7 +13,8 @@ import {
 import { factsOf } from './history.js';
 
 const twoClusters = 'Clients that reach both clusters see different data, and can get the same lock twice.';
-const afterRecovery = 'follow "If old nodes start again" in the guide "Disaster recovery"';
+const afterRecovery =
+  'follow "If old nodes start again" in the guide "Backup, restore and disaster recovery"';
 
 /** Reports that several nodes run, but one or two voters cannot make up for a lost one. At first, that is only a note. */
 export function faultTolerance(view: ClusterView): Symptom | Note | undefined {

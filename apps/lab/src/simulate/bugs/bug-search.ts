@@ -95,8 +95,8 @@ export function bugRow({ bug, run, seeds, cpuSeconds }: SearchResult, smallest?:
 const pages: Readonly<
   Record<EngineName | 'runtime' | 'node' | 'apps' | 'deploys', readonly [title: string, flags: string]>
 > = {
-  raft: ['Raft', '--bugs --markdown docs/guide/raft-bugs.md'],
-  paxos: ['Multi-Paxos', '--engine paxos --bugs --markdown docs/guide/paxos-bugs.md'],
+  raft: ['Raft', '--bugs --markdown apps/lab/src/simulate/bugs/raft-bugs.md'],
+  paxos: ['Multi-Paxos', '--engine paxos --bugs --markdown apps/lab/src/simulate/bugs/paxos-bugs.md'],
   runtime: ['runtime', '--runtime --bugs --markdown FILE'],
   node: ['whole nodes', '--node --bugs --markdown FILE'],
   deploys: ['deploys', '--deploys --bugs --markdown FILE'],
@@ -115,7 +115,7 @@ export function pageIntroduction(
   return `# Planted bugs: ${title}
 
 Each row is a known bug that was put into the ${runtime || node || apps || deploys ? 'code' : 'engine'} to test whether the simulator finds it. *Seeds* is the number of
-seeds that were tried, starting at 1, until the bug violated a [rule](./simulation.md#rules). A violation counts only if
+seeds that were tried, starting at 1, until the bug violated a [rule](../../../../../docs/guide/how-synod-is-tested.md#rules). A violation counts only if
 it disappears when the same seed is run without the bug. For a few bugs, the runs have only the kinds of faults that reveal them. The last
 column gives the size of the smallest run found that still shows the bug.
 

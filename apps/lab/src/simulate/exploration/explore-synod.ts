@@ -57,7 +57,7 @@ const introduction = `# Planted bugs: single-decree Paxos
 
 Each row is a known bug that was put into the nodes of single-decree Paxos. The model checker then searched all orders of events in a
 small cluster, breadth-first, so *steps* is the smallest number of events after which a rule is violated.
-\`npm run sim -- --explore --bugs --markdown docs/guide/single-decree-bugs.md\` writes this page.`;
+\`npm run sim -- --explore --bugs --markdown apps/lab/src/simulate/exploration/single-decree-bugs.md\` writes this page.`;
 
 /** Runs the command with its flags. The exit code is 1 when a rule was violated, or a planted bug was not found. */
 export async function exploreCommand(argv: readonly string[]): Promise<number> {
