@@ -46,6 +46,7 @@ export function tickLeader(state: PaxosState): void {
     return prepare(state, 'a member has promised a higher ballot that has no leader');
   }
   if (state.progress.size === 0 || ++state.heartbeatElapsed < heartbeatTicks) return;
+  state.heartbeatElapsed = 0;
   broadcastHeartbeat(state);
   checkForLoss(state);
   if (!state.proposer.established) requestPromises(state);
@@ -59,9 +60,11 @@ function isPreempted({ progress, peers, proposer }: PaxosState): boolean {
   return peers.some((peer) => (progress.get(peer)?.promisedAbove ?? 0) > proposer.ballot);
 }
 
-/** Sends a heartbeat to every node to which this leader replicates. */
+/**
+ * Sends a heartbeat to every node to which this leader replicates. It does not restart the heartbeat timer, which also
+ * drives retransmissions: frequent reads would postpone those forever.
+ */
 export function broadcastHeartbeat(state: PaxosState): void {
-  state.heartbeatElapsed = 0;
   // Every round has its own number, so that an answer shows when its heartbeat was sent and which values preceded that
   // heartbeat.
   const round = ++state.reads.round;

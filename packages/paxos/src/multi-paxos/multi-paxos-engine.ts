@@ -189,7 +189,9 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
     if (state.role === 'leader') {
       proposeNext(state);
       advanceTransfer(state);
-      if (startReadRound(state) || isHeartbeatDue(state)) {
+      const isDue = isHeartbeatDue(state);
+      if (isDue) state.heartbeatElapsed = 0;
+      if (startReadRound(state) || isDue) {
         broadcastHeartbeat(state);
         confirmReads(state); // A leader without other voters is its own quorum.
       }

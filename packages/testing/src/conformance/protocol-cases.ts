@@ -228,6 +228,20 @@ export const logCases: EngineCases = {
     assertCommands(cluster, ['d'], ['n3']);
   },
 
+  'repeats lost entries although reads send a heartbeat before every tick': (engine) => {
+    const cluster = clusterWithLeader(engine);
+    cluster.tick(5);
+    cluster.isolate('n3');
+    cluster.propose('n1', 'a');
+    cluster.deliverAll();
+    cluster.heal();
+    for (let context = 1; context <= 60; context++) {
+      cluster.step('n1', { type: 'read', context, mode: 'index' });
+      cluster.tick();
+    }
+    assertCommands(cluster, ['a'], ['n3']);
+  },
+
   'offers an undelivered snapshot again': (engine) => {
     const cluster = clusterWithLaggard(engine);
     let lost = 0;
