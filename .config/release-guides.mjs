@@ -114,7 +114,7 @@ async function restartOneNode(cwd, program, meanwhile, times = 1) {
     while (!wanted.every(hasPrinted)) {
       assert.ok(
         performance.now() < endMs,
-        `${program}: not all of ${wanted} printed:\n${lines().join('\n')}`,
+        `${program}: not all of ${wanted} printed. The last lines:\n${lines().slice(-20).join('\n')}`,
       );
       await setTimeout(50);
     }
