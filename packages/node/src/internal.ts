@@ -1,6 +1,6 @@
 /** What the products share beyond the node itself. Not a public interface: it can change in any release. */
 
-export { ownerOnly, processTable } from '@synod/storage-wal';
+export { ownerOnly, processTable, retryWhileInUse } from '@synod/storage-wal';
 export { type NodeCaller, withAdvice, withDirectory } from './application/advice.js';
 export { applicationOptionNames, prepareApplicationNode } from './application/application-node.js';
 export { simulated, simulatedParts } from './application/simulated-parts.js';

@@ -69,3 +69,10 @@ export function refuseThreads(): void {
   // These hooks run in reverse order, so a disk fault that the test adds later is removed first.
   onTestFinished(() => void Object.assign(threads, { Worker }));
 }
+
+/** Changes `process.platform` until the end of the test. */
+export function pretendPlatform(platform: NodeJS.Platform): void {
+  const actual = process.platform;
+  Object.defineProperty(process, 'platform', { value: platform });
+  onTestFinished(() => void Object.defineProperty(process, 'platform', { value: actual }));
+}

@@ -6,7 +6,7 @@ import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
 import { parseIntegerText } from '@synod/etcd-server/internal/http';
 import { certificatesIn } from '@synod/node/internal';
-import { ownerOnly } from '@synod/storage-wal';
+import { ownerOnly, retryWhileInUse } from '@synod/storage-wal';
 import type { CertificateAuthority } from '@synod/transport-ws/certificates';
 import { type Command, Option } from 'commander';
 import { parseIds } from '../addresses.js';
@@ -74,8 +74,8 @@ async function createCertificates(flags: CertificateFlags): Promise<void> {
       ipAddresses: names.filter((name) => isIP(name) !== 0),
       days,
     });
-    write(path.join(flags.dir, `${id}.key`), key);
-    write(path.join(flags.dir, `${id}.pem`), cert);
+    await write(path.join(flags.dir, `${id}.key`), key);
+    await write(path.join(flags.dir, `${id}.pem`), cert);
     printLine(`${path.join(flags.dir, `${id}.pem`)} for ${names.join(', ')}, ${days} days`);
   }
 }
@@ -105,14 +105,14 @@ async function openAuthority({ dir, renew }: CertificateFlags): Promise<Certific
   fs.mkdirSync(dir, { recursive: true, mode: ownerOnly.directory });
   const { createAuthority } = await loadCertificates();
   const authority = createAuthority({ name: 'synod authority', days: authorityDays });
-  write(keyFile, authority.key);
-  write(certFile, authority.cert);
+  await write(keyFile, authority.key);
+  await write(certFile, authority.cert);
   printLine(`${certFile}: new certificate authority, valid for ${authorityDays} days`);
   return authority;
 }
 
 /** Writes a temporary file and renames it, so that a program that watches the path never reads a partial file. */
-function write(file: string, text: string): void {
+async function write(file: string, text: string): Promise<void> {
   fs.writeFileSync(`${file}.tmp`, text, { mode: ownerOnly.file });
-  fs.renameSync(`${file}.tmp`, file);
+  await retryWhileInUse(() => fs.promises.rename(`${file}.tmp`, file));
 }

@@ -85,7 +85,7 @@ async function runDemo(flags: DemoFlags): Promise<void> {
       await cluster.stop();
     }
   } finally {
-    if (flags.data === undefined) await fs.rm(data, { recursive: true, force: true });
+    if (flags.data === undefined) await fs.rm(data, { recursive: true, force: true, maxRetries: 10 });
   }
 }
 

@@ -13,7 +13,7 @@ export async function withTemporaryDirectory<Result>(
   const directory = mkdtempSync(path.join(tmpdir(), 'synod-copy-'));
   const remove = (): void => {
     for (const signal of signals) process.off(signal, end);
-    rmSync(directory, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
   };
   const end = (signal: NodeJS.Signals): void => {
     remove();

@@ -7,7 +7,7 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeThrown } from '@synod/core/toolkit';
-import { ownerOnly } from '@synod/storage-wal';
+import { ownerOnly, retryWhileInUse } from '@synod/storage-wal';
 import type { ClusterNode } from '../cluster-node.js';
 import type { BackupEvent, BackupSchedule } from '../contracts/platform.js';
 import { partialSuffix } from '../directory/new-file.js';
@@ -43,7 +43,8 @@ export async function runBackups(
       const file = path.join(directory, `${prefix}${time.toISOString().replaceAll(':', '-')}.backup`);
       const { fileBytes: bytes } = await saveBackup(node, file);
       schedule.newestMs = time.getTime();
-      for (const each of older.reverse().slice(backupsKept - 1)) await fs.rm(each.file, { force: true });
+      for (const each of older.reverse().slice(backupsKept - 1))
+        await retryWhileInUse(() => fs.rm(each.file, { force: true }));
       emit({ type: 'backupSaved', file, bytes });
     } catch (error) {
       if (!node.ended.aborted) emit({ type: 'backupFailed', reason: describeThrown(error) });
@@ -58,7 +59,7 @@ async function listBackups(directory: string, prefix: string): Promise<{ file: s
   for (const name of (await fs.readdir(directory)).filter((each) => each.startsWith(prefix)).sort()) {
     const file = path.join(directory, name);
     const time = name.slice(prefix.length);
-    if (name.endsWith(partialSuffix)) await fs.rm(file, { force: true });
+    if (name.endsWith(partialSuffix)) await retryWhileInUse(() => fs.rm(file, { force: true }));
     if (timeInName.test(time)) backups.push({ file, atMs: Date.parse(time.replace(timeInName, '$1:$2:$3')) });
   }
   return backups;

@@ -23,6 +23,7 @@ import {
   createDirectory,
   openWalDirectory,
   ownerOnly,
+  retryWhileInUse,
   useWalDirectory,
   type WalStorage,
 } from '@synod/storage-wal';
@@ -254,10 +255,10 @@ async function staged(
       await fs.mkdir(unfinished, { mode: ownerOnly.directory });
       await prepare(unfinished);
       await syncDirectory(unfinished);
-      await fs.rename(unfinished, finished);
+      await retryWhileInUse(() => fs.rename(unfinished, finished));
       await syncDirectory(staging);
     } finally {
-      await fs.rm(unfinished, { recursive: true, force: true });
+      await retryWhileInUse(() => fs.rm(unfinished, { recursive: true, force: true }));
       if (await exists(finished)) await moveContents(finished, directory);
     }
     // It is empty, unless another call has the lock.
@@ -269,10 +270,10 @@ async function moveContents(from: string, to: string): Promise<void> {
   const entries = await fs.readdir(from, { withFileTypes: true });
   for (const { name } of entries.sort((a, b) => Number(a.isFile()) - Number(b.isFile()))) {
     await checkAbsent(path.join(to, name));
-    await fs.rename(path.join(from, name), path.join(to, name));
+    await retryWhileInUse(() => fs.rename(path.join(from, name), path.join(to, name)));
   }
   await syncDirectory(to);
-  await fs.rmdir(from);
+  await retryWhileInUse(() => fs.rmdir(from));
 }
 
 /** A new volume counts as empty, although it has the folder `lost+found`. */

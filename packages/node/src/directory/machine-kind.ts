@@ -2,7 +2,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { ownerOnly } from '@synod/storage-wal';
+import { ownerOnly, retryWhileInUse } from '@synod/storage-wal';
 
 /** Kind of the key-value store, which the program `synod` runs. */
 export const storeKind = 'kv';
@@ -25,7 +25,7 @@ export async function readMachineKind(directory: string): Promise<string | undef
 export async function writeMachineKind(directory: string, kind: string): Promise<void> {
   const file = join(directory, name);
   await writeFile(`${file}.new`, `${kind}\n`, { mode: ownerOnly.file, flush: true });
-  await rename(`${file}.new`, file);
+  await retryWhileInUse(() => rename(`${file}.new`, file));
 }
 
 /**

@@ -3,7 +3,7 @@ import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isNodeId } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
-import { ownerOnly } from '@synod/storage-wal';
+import { ownerOnly, retryWhileInUse } from '@synod/storage-wal';
 import type { SavedMembers } from '../contracts/addresses.js';
 import { isMemberList } from '../contracts/member-request.js';
 import { isShortage, typedSystemError } from '../tasks/system-errors.js';
@@ -31,5 +31,5 @@ export async function writeMemberFile(directory: string, saved: SavedMembers): P
   const text = `${JSON.stringify(parseObject(saved, 'the members'), null, 2)}\n`;
   const file = join(directory, name);
   await writeFile(`${file}.new`, text, { mode: ownerOnly.file, flush: true });
-  await rename(`${file}.new`, file);
+  await retryWhileInUse(() => rename(`${file}.new`, file));
 }

@@ -7,7 +7,7 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
 import { parseString } from '@synod/core/toolkit';
-import { nodeFileSystem, ownerOnly } from '@synod/storage-wal';
+import { nodeFileSystem, ownerOnly, retryWhileInUse } from '@synod/storage-wal';
 
 /** Suffix of the file name while a file is being written. */
 export const partialSuffix = '.partial';
@@ -29,9 +29,12 @@ export async function writeNewFile(
     await fs.writeFile(partial, bytes, { mode: ownerOnly.file, flush: true, signal });
     signal?.throwIfAborted();
     // Unlike a rename, a link never replaces the file of a concurrent call. Some file systems have no links.
-    await fs.link(partial, file).catch(() => checkAbsent(file).then(() => fs.rename(partial, file)));
+    await fs.link(partial, file).catch(async () => {
+      await checkAbsent(file);
+      await retryWhileInUse(() => fs.rename(partial, file));
+    });
   } finally {
-    await fs.rm(partial, { force: true });
+    await retryWhileInUse(() => fs.rm(partial, { force: true }));
   }
   await syncDirectory(path.dirname(file));
 }

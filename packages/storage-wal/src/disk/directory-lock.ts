@@ -4,9 +4,10 @@
  *
  * 1. The kernel's lock (flock(2)), which works across containers and ends with the process. Node.js cannot call it, so
  *    the program `flock` locks a descriptor that it inherits. The lock stays with the descriptor after `flock` exits.
- * 2. The process table, if the owner ran in the same process namespace.
- * 3. The Unix socket `lock.socket`, on which an owner listens if it lacks `flock`. The kernel accepts connections even
- *    while the owner is blocked or paused. A refusal proves nothing, because the owner may be on another machine.
+ * 2. The process table, if the owner ran in the same process namespace. Outside Linux it only shows that an owner has
+ *    ended, because another program may have the same process id.
+ * 3. The socket on which an owner listens if it lacks `flock`; on Linux, `lock.socket`. A refusal proves nothing,
+ *    because the owner may be on another machine.
  * 4. The modification time of the file, which the owner renews every second. This works across machines.
  *
  * To take the lock, a process appends one line to the file. The line contains the length that the file had when the
@@ -15,15 +16,16 @@
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { fstat, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { type FileHandle, open, readFile, rm } from 'node:fs/promises';
-import { connect, createServer, type Server } from 'node:net';
+import type { Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hasCode, missingFileCodes, StorageLockedError } from '../errors.js';
 import { type Disk, threadPool } from './disk.js';
+import { retryWhileInUse } from './file-in-use.js';
+import { isListening, listen, socketOutsideLinux } from './lock-socket.js';
 import { ownerOnly } from './owner-only.js';
 
 /** Time between two renewals of a lock, in milliseconds. */
@@ -45,6 +47,8 @@ interface Owner {
   readonly kernel?: string | undefined;
   readonly namespace?: string | undefined;
   readonly hasKernelLock?: boolean;
+  /** Outside Linux, whether the owner listens on the socket that its token names. */
+  readonly hasSocket?: boolean;
   /** The descriptor with which the owner keeps the file open. */
   readonly descriptor?: number;
 }
@@ -75,16 +79,19 @@ export async function lockDirectory(directory: string, silenceMs = 5 * renewEver
   const path = join(directory, 'lock');
   const folder = process.platform === 'linux' ? await open(directory, 'r') : undefined;
   let file: FileHandle | undefined;
+  let server: Server | undefined;
   try {
     const kernelLock = folder === undefined ? 'unsupported' : await lockInKernel(folder);
     if (kernelLock === 'busy')
       throw lockedBy(ownerOf(await readFile(path, 'latin1').catch(() => '')), directory);
-    file = await open(path, 'a+', ownerOnly.file);
+    file = await retryWhileInUse(() => open(path, 'a+', ownerOnly.file));
     const content = await file.readFile('latin1');
-    const own = { descriptor: file.fd, ...describeProcess(content.length, kernelLock === 'taken') };
+    const described = describeProcess(content.length, kernelLock === 'taken');
+    if (folder === undefined) server = await listen(socketOutsideLinux(described.token));
+    const own = { descriptor: file.fd, ...(server && { hasSocket: true }), ...described };
     const owner = ownerOf(content);
     // The path of a socket is limited to 107 bytes, so it is reached through the descriptor of the directory.
-    const socket = folder && `/proc/self/fd/${folder.fd}/lock.socket`;
+    const socket = folder ? `/proc/self/fd/${folder.fd}/lock.socket` : socketOutsideLinux(owner?.token);
     const respondsOrRenews = async () => (await isListening(socket)) || (await isRenewed(path, silenceMs));
     const mayBeHeld = owner !== undefined && !(await hasThreadEnded(owner, file));
     if (mayBeHeld && (isRunning(owner, own) ?? (await respondsOrRenews()))) throw lockedBy(owner, directory);
@@ -94,10 +101,12 @@ export async function lockDirectory(directory: string, silenceMs = 5 * renewEver
     const isOwned = (disk: Disk, mustRead: boolean) =>
       isOwnedBy(disk, path, own, ino, mustRead ? undefined : size);
     if (!(await isOwned(threadPool, true))) throw lockedBy(undefined, directory);
-    if (socket !== undefined) await rm(join(directory, 'lock.socket'), { force: true });
-    const server = socket === undefined || kernelLock === 'taken' ? undefined : await listen(socket);
+    if (folder !== undefined) await rm(join(directory, 'lock.socket'), { force: true });
+    else if (owner?.hasSocket) await rm(socket).catch(() => undefined);
+    if (folder !== undefined && kernelLock !== 'taken') server = await listen(socket);
     return hold(path, file, folder, server, isOwned);
   } catch (error) {
+    server?.close();
     await Promise.all([file?.close(), folder?.close()]);
     throw error;
   }
@@ -168,6 +177,8 @@ function isRunning(owner: Owner, own: Owner): boolean | undefined {
   const { pid, started, origin } = owner;
   if (pid === own.pid) return origin === own.origin;
   if (!isAlive(pid) || isZombie(pid)) return false;
+  // The id may have been reused, which only the socket can tell.
+  if (owner.hasSocket) return undefined;
   const startedNow = startOf(pid);
   return started === '' || startedNow === '' || started === startedNow;
 }
@@ -185,28 +196,6 @@ async function hasThreadEnded(owner: Owner, file: FileHandle): Promise<boolean> 
 
 function isThisProcess(owner: Owner | undefined): boolean {
   return owner?.pid === process.pid && owner.origin === performance.timeOrigin;
-}
-
-/** Listens if the file system supports sockets. */
-async function listen(path: string): Promise<Server> {
-  const server = createServer({ pauseOnConnect: true }, (each) => each.destroy()).on(
-    'error',
-    () => undefined,
-  );
-  await once(server.listen({ path, exclusive: true }).unref(), 'listening').catch(() => undefined);
-  return server;
-}
-
-async function isListening(path: string | undefined): Promise<boolean> {
-  if (path === undefined) return false;
-  const connection = connect(path);
-  // EAGAIN means that the queue of a paused owner is full.
-  return await once(connection, 'connect')
-    .then(
-      () => true,
-      (error: unknown) => hasCode(error, 'EAGAIN'),
-    )
-    .finally(() => connection.destroy());
 }
 
 /** Waits until the owner renews its lock, or for `silenceMs`. No clocks of different machines are compared. */
@@ -300,7 +289,7 @@ function hold(
     // Also deletes the socket.
     server?.close();
     try {
-      if (await isOwned(threadPool, true)) await rm(path, { force: true });
+      if (await isOwned(threadPool, true)) await retryWhileInUse(() => rm(path, { force: true }));
     } finally {
       await Promise.all([file.close(), folder?.close()]);
     }

@@ -5,6 +5,7 @@ import { type FileSystem, InvalidArgumentError } from '@synod/core';
 import { parseString } from '@synod/core/toolkit';
 import { hasCode, lacksDescriptors } from '../errors.js';
 import { type Disk, threadPool } from './disk.js';
+import { retryWhileInUse } from './file-in-use.js';
 import { ownerOnly } from './owner-only.js';
 
 /** Maximum time to wait for a free file descriptor, and interval between two attempts, in milliseconds. */
@@ -38,11 +39,11 @@ export function fileSystemIn(root: string, disk: Disk): FileSystem {
   };
   return {
     open: async (path, mode) =>
-      withDescriptor(() => disk.open(locate(path), mode === 'create' ? 'wx+' : 'r+')),
+      withDescriptor(() => retryWhileInUse(() => disk.open(locate(path), mode === 'create' ? 'wx+' : 'r+'))),
     list: async (path) => disk.list(locate(path)),
     makeDirectory: async (path) => createDirectory(locate(path)),
-    rename: async (from, to) => disk.rename(locate(from), locate(to)),
-    remove: async (path) => disk.remove(locate(path)),
+    rename: (from, to) => retryWhileInUse(() => disk.rename(locate(from), locate(to))),
+    remove: (path) => retryWhileInUse(() => disk.remove(locate(path))),
     async syncDirectory(path) {
       if (process.platform !== 'win32') await withDescriptor(() => disk.syncDirectory(locate(path)));
     },

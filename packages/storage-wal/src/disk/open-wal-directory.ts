@@ -1,8 +1,7 @@
 /** Storage in a directory of the real disk, locked against other processes, with a random incarnation. */
 
 import { randomBytes } from 'node:crypto';
-import { rm } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { type FileSystem, InvalidArgumentError } from '@synod/core';
 import { parseKnown, parseString } from '@synod/core/toolkit';
 import { isOutOfSpace } from '../errors.js';
@@ -42,7 +41,7 @@ export async function openWalDirectory(directory: string, settings: WalSettings 
   const root = resolve(directory);
   const lock = await lockDirectory(root).catch(async (error: unknown) => {
     if (!isOutOfSpace(error)) throw error;
-    await rm(join(root, reservePath), { force: true });
+    await nodeFileSystem(root).remove(reservePath);
     return lockDirectory(root);
   });
   lock.disk = (await LogThread.start()) ?? lock.disk;

@@ -9,7 +9,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import type { Incarnation, NodeId } from '@synod/core';
-import { ownerOnly } from '@synod/node/internal';
+import { ownerOnly, retryWhileInUse } from '@synod/node/internal';
 
 /** Where and how much a node records. */
 export interface RecordOptions {
@@ -136,7 +136,8 @@ export class RecordingFiles {
   /** Ends the run. If the node has failed, the next start treats the run as a crash. */
   async end(hasFailed: boolean): Promise<void> {
     await this.#close();
-    if (!hasFailed && this.#firstCrash.length === 0) await fs.rm(this.#markerPath, { force: true });
+    if (!hasFailed && this.#firstCrash.length === 0)
+      await retryWhileInUse(() => fs.rm(this.#markerPath, { force: true }));
   }
 
   /** Omits the files of other data directories, which may contain the keys and values of another cluster. */
@@ -191,7 +192,7 @@ export class RecordingFiles {
     const rank = (file: RecordingFile) => Number(this.#firstCrash.includes(file));
     for (const oldest of this.#files.slice(0, -1).sort((left, right) => rank(left) - rank(right))) {
       if (total <= this.#policy.bytesMax) return;
-      await fs.rm(oldest.path, { force: true });
+      await retryWhileInUse(() => fs.rm(oldest.path, { force: true }));
       this.#files.splice(this.#files.indexOf(oldest), 1);
       total -= oldest.bytes;
     }
