@@ -9,7 +9,6 @@ import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
-const isWindows = process.platform === 'win32';
 const lockDirectory = path.join(root, '.config', '.cache', 'setup.lock');
 const stampFile = path.join(root, 'node_modules', '.setup-hash');
 
@@ -90,11 +89,14 @@ function spawnPnpm(args, stdio, environment) {
   const PATH = [directory, path.join(root, 'node_modules', '.bin'), process.env.PATH].join(path.delimiter);
   // Below `pnpm exec`, each pnpm that turbo starts would check the dependencies, and could fail on a state file that
   // another one is writing: it takes the text "false" in pnpm_config_verify_deps_before_run as true.
-  const [program, ...rest] = args[0] === 'exec' && args[1] === 'turbo' ? args.slice(1) : ['pnpm', ...args];
-  return spawn(program, rest, {
+  const script =
+    args[0] === 'exec' && args[1] === 'turbo'
+      ? [path.join(root, 'node_modules', 'turbo', 'bin', 'turbo'), ...args.slice(2)]
+      : [path.join(directory, '..', 'pnpm', 'bin', 'pnpm.cjs'), ...args];
+  // On Windows the commands are batch files, and the shell that they need would split arguments with spaces.
+  return spawn(process.execPath, script, {
     cwd: root,
     stdio,
-    shell: isWindows,
     env: { ...cleanEnvironment(), PATH, ...environment },
   });
 }
@@ -105,11 +107,11 @@ function pnpmDirectory() {
   const hasPnpm = (directory) => path.isAbsolute(directory) && fs.existsSync(path.join(directory, 'pnpm'));
   const stored = fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '';
   if (hasPnpm(stored)) return stored;
-  const flags = ['--yes', '--loglevel=error', '--prefer-offline', `--package=${manifest.packageManager}`];
-  const { stdout } = spawnSync('npx', [...flags, '--', 'node', '--print', 'process.env.PATH'], {
+  const flags = `--yes --loglevel=error --prefer-offline --package=${manifest.packageManager}`;
+  const { stdout } = spawnSync(`npx ${flags} -- node --print process.env.PATH`, {
     cwd: root,
     stdio: ['ignore', 'pipe', 'inherit'],
-    shell: isWindows,
+    shell: true,
     env: cleanEnvironment(),
   });
   const directory = String(stdout).trim().split(path.delimiter).find(hasPnpm);

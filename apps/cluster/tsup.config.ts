@@ -3,6 +3,7 @@
 // Packages of other projects stay dependencies, so that users can audit and update them.
 import { readFileSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
+import { isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'esbuild';
 import { library } from '../../.config/tsup.preset.ts';
@@ -16,7 +17,8 @@ const lazyDependencies: Plugin = {
   name: 'lazy-dependencies',
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^[^./]/ }, ({ path, kind }) => {
-      if (kind === 'entry-point' || /^(node:|@synod\/|synod$)/.test(path)) return undefined;
+      if (kind === 'entry-point' || isAbsolute(path) || /^(node:|@synod\/|synod$)/.test(path))
+        return undefined;
       const name = path.split('/', path.startsWith('@') ? 2 : 1).join('/');
       if (!(name in dependencies || name in peerDependencies))
         throw new Error(`the program needs ${path}: add it to the dependencies of @synod/cluster`);

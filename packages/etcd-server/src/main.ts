@@ -62,10 +62,12 @@ async function run(): Promise<number> {
 }
 
 function runCommand(command: string, commandArguments: string[], endpoints: string): Promise<number> {
-  const child = spawn(command, commandArguments, {
-    stdio: 'inherit',
-    env: { ...process.env, ETCDCTL_ENDPOINTS: endpoints },
-  });
+  const options = { stdio: 'inherit', env: { ...process.env, ETCDCTL_ENDPOINTS: endpoints } } as const;
+  // On Windows, npm and the programs of packages are batch files, which only the shell can start.
+  const child =
+    process.platform === 'win32'
+      ? spawn([command, ...commandArguments].map(quoteForWindows).join(' '), { ...options, shell: true })
+      : spawn(command, commandArguments, options);
   for (const signal of signals) process.on(signal, () => child.kill(signal));
   return new Promise((resolve, reject) => {
     child.on('error', reject);
@@ -73,6 +75,17 @@ function runCommand(command: string, commandArguments: string[], endpoints: stri
       resolve(signal === null ? (code ?? 1) : 128 + constants.signals[signal]),
     );
   });
+}
+
+/**
+ * Quotes a word for cmd.exe and for the program behind it. A plain word stays as it is, because a batch file that is
+ * called in quotes does not find its own directory.
+ */
+function quoteForWindows(word: string): string {
+  if (/^[\w@:./\\-]+$/.test(word)) return word;
+  // Backslashes are special only before a quote.
+  const escaped = word.replace(/\\+(?="|$)/g, '$&$&').replaceAll('"', '""');
+  return `"${escaped}"`;
 }
 
 function describe(error: NodeJS.ErrnoException): string {

@@ -28,5 +28,6 @@ export async function shutdownRequested(): Promise<void> {
     process.on('SIGTERM', request);
     process.on('SIGHUP', hasParent ? () => {} : request);
     if (hasParent) process.once('disconnect', request);
+    if (hasParent && !process.connected) request();
   });
 }

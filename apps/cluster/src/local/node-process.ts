@@ -142,7 +142,9 @@ export class NodeProcess {
     const child = this.#child;
     if (child === undefined) return;
     this.setPaused(false);
-    child.kill('SIGTERM');
+    // On Windows, every signal ends a process at once.
+    if (process.platform === 'win32' && child.connected) child.disconnect();
+    else child.kill('SIGTERM');
     const killTimer = setTimeout(() => child.kill('SIGKILL'), stopTimeoutMs);
     await this.#exited;
     clearTimeout(killTimer);
