@@ -24,6 +24,8 @@ const groups = {
   essentials: ['processes', 'processes-paxos'],
   processes: ['processes*'],
 };
+/** These groups pause and stop processes with signals, which Windows does not have. */
+const groupsWithSignals = ['essentials', 'processes'];
 const checksOfSource = ['types', 'lint', 'promises', 'structure', 'exports', 'tidy'];
 const quickChecks = [...checksOfSource, 'simulation'];
 const usualNames = [...quickChecks, 'tests', 'smoke'];
@@ -132,12 +134,16 @@ async function runTasks(label, tasks, settings) {
 function failureOfTask({ taskId }) {
   const check = Object.keys(checks).find((name) => checks[name] === taskId);
   if (check !== undefined) return { title: `the check ${check}`, command: `npm test -- ${check}` };
-  return { title: taskId, command: `node .config/pm.mjs exec turbo run '${taskId}'` };
+  return { title: taskId, command: `node .config/pm.mjs exec turbo run "${taskId}"` };
 }
 
 /** Runs a group of tests, if it was chosen. */
 async function runTests(group) {
   if (!names.includes(group)) return;
+  if (process.platform === 'win32' && groupsWithSignals.includes(group)) {
+    outcome.skipped.push(`needs POSIX: the whole group ${group}`);
+    return;
+  }
   const file = path.join(root, '.config', '.cache', `${group}.json`);
   fs.rmSync(file, { force: true });
   const flags = ['--config=.config/vitest.config.ts', '--reporter=default', '--silent=passed-only'];

@@ -28,3 +28,24 @@ jobs:
       - uses: oven-sh/setup-bun@v2
       - run: sudo .ci/system-libraries
       - run: .ci/run
+
+  # The two commands of the README. Tests that need Linux or POSIX skip themselves.
+  other-systems:
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [windows-latest, macos-latest]
+        node: ["20.19", "latest"]
+    defaults:
+      run:
+        # PowerShell would remove the `--`.
+        shell: bash
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.node }}
+      - run: npm run demo -- --smoke
+      - run: npm test

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import * as http from 'node:http';
 import * as http2 from 'node:http2';
 import { connect, type Server, type Socket } from 'node:net';
-import { reservePorts } from '@synod/testing/processes';
+import { needs, reservePorts } from '@synod/testing/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import type { Dispatcher } from 'undici';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -17,7 +17,6 @@ const b = '127.0.0.3';
 const c = '127.0.0.4';
 const d = '127.0.0.5';
 /** Other systems have only one loopback address. */
-const onLinux = describe.runIf(process.platform === 'linux');
 const stops = new Map<string, () => void>();
 let records: readonly string[];
 let lookUp: () => Promise<unknown>;
@@ -87,7 +86,7 @@ async function answersOf(send: (path: string) => Promise<{ text(): Promise<strin
   return [...new Set(answers)].sort();
 }
 
-onLinux("Node's fetch", () => {
+describe(...needs('Linux', "Node's fetch"), () => {
   it('spreads the first batch over all addresses of the family that works, and keeps the name', async () => {
     records = [a, b, c, '::1'];
     const client = balancedFetch([url], clock);
@@ -174,7 +173,7 @@ onLinux("Node's fetch", () => {
   });
 });
 
-onLinux.each(undicis)('the interceptor with undici %i', (_, undici) => {
+describe.each(undicis)(...needs('Linux', 'the interceptor with undici %i'), (_, undici) => {
   it.each([[{ host: undefined }], [{ Host: undefined }], [['host', undefined]]])(
     'keeps the name as Host with the headers %o',
     async (headers) => {
@@ -216,7 +215,7 @@ const adapters = undicis.flatMap(
     ] as const,
 );
 
-onLinux.each(adapters)('undici %i with %s', (_, adapter, undici) => {
+describe.each(adapters)(...needs('Linux', 'undici %i with %s'), (_, adapter, undici) => {
   function clientOf(agent: Dispatcher, server = url): Parameters<typeof answersOf>[0] {
     if (adapter === 'balancedFetch') {
       const client = balancedFetch([server], { fetch: undici.fetch as never, ...clock });

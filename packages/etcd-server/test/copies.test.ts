@@ -1,7 +1,7 @@
 /** A copy of the data is no credential, and only its owner can make one. */
 import * as fs from 'node:fs/promises';
 import { join } from 'node:path';
-import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, needs, temporaryDirectory } from '@synod/testing/processes';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { type EmbeddedStore, embed } from '../src/index.js';
 import { jsonClient } from './support/clients.js';
@@ -53,37 +53,40 @@ it.each([
   },
 );
 
-it.skipIf(process.platform === 'win32').each([
+it.each([
   ['simple tokens', {}],
   ['JWT', { jwt }],
-] as const)('all files are for their owner only, and hold no secret (%s)', async (_, settings) => {
-  const root = await temporaryDirectory('modes');
-  const umask = process.umask(0);
-  onTestFinished(() => void process.umask(umask));
-  const directory = join(root, 'parent', 'n1');
-  await using store = await embed({
-    ...common,
-    ...settings,
-    directory,
-    monitoring: { record: { directory: join(root, 'recordings') } },
-  });
-  const login = await enableAuthentication(store);
-  await store.backup(join(root, 'backup'));
-  const check = async () => {
-    const names = await fs.readdir(root, { recursive: true });
-    for (const name of names) {
-      // The node may have renamed the file meanwhile.
-      const stats = await fs.stat(join(root, name)).catch(() => undefined);
-      expect.soft(((stats?.mode ?? 0) & 0o077).toString(8), name).toBe('0');
-      const content = await fs.readFile(join(root, name), 'latin1').catch(() => '');
-      const found = [password, token, privateKey, login, 'PRIVATE KEY'].filter((each) =>
-        content.includes(each),
-      );
-      expect.soft(found, name).toEqual([]);
-    }
-    return names.join(' ');
-  };
-  await check();
-  await store.close();
-  expect(await check()).toContain('recordings/');
-});
+] as const)(
+  ...needs('POSIX', 'all files are for their owner only, and hold no secret (%s)'),
+  async (_, settings) => {
+    const root = await temporaryDirectory('modes');
+    const umask = process.umask(0);
+    onTestFinished(() => void process.umask(umask));
+    const directory = join(root, 'parent', 'n1');
+    await using store = await embed({
+      ...common,
+      ...settings,
+      directory,
+      monitoring: { record: { directory: join(root, 'recordings') } },
+    });
+    const login = await enableAuthentication(store);
+    await store.backup(join(root, 'backup'));
+    const check = async () => {
+      const names = await fs.readdir(root, { recursive: true });
+      for (const name of names) {
+        // The node may have renamed the file meanwhile.
+        const stats = await fs.stat(join(root, name)).catch(() => undefined);
+        expect.soft(((stats?.mode ?? 0) & 0o077).toString(8), name).toBe('0');
+        const content = await fs.readFile(join(root, name), 'latin1').catch(() => '');
+        const found = [password, token, privateKey, login, 'PRIVATE KEY'].filter((each) =>
+          content.includes(each),
+        );
+        expect.soft(found, name).toEqual([]);
+      }
+      return names.join(' ');
+    };
+    await check();
+    await store.close();
+    expect(await check()).toContain('recordings/');
+  },
+);

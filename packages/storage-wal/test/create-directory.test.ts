@@ -1,6 +1,7 @@
 import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { needs } from '@synod/testing/processes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createDirectory } from '../src/index.js';
 
@@ -19,15 +20,12 @@ it('creates a directory and its parents, and accepts one that exists', async () 
   expect((await stat(directory)).isDirectory()).toBe(true);
 });
 
-it('rejects a path that leads through a file', async () => {
+it(...needs('POSIX', 'rejects a path that leads through a file'), async () => {
   await writeFile(join(folder, 'file'), '');
   await expect(createDirectory(join(folder, 'file'))).rejects.toMatchObject({ code: 'EEXIST' });
   await expect(createDirectory(join(folder, 'file', 'below'))).rejects.toMatchObject({ code: 'ENOTDIR' });
 });
 
-it.runIf(process.platform === 'linux')(
-  'rejects a path in a directory where nothing can be created (needs Linux)',
-  async () => {
-    await expect(createDirectory('/proc/synod/data')).rejects.toMatchObject({ code: 'ENOENT' });
-  },
-);
+it(...needs('Linux', 'rejects a path in a directory where nothing can be created'), async () => {
+  await expect(createDirectory('/proc/synod/data')).rejects.toMatchObject({ code: 'ENOENT' });
+});

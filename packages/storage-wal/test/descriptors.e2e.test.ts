@@ -1,6 +1,6 @@
 /** Tests a log in a process that has reached its limit of file descriptors. */
 import { fileURLToPath } from 'node:url';
-import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, needs, Subprocess, temporaryDirectory } from '@synod/testing/processes';
 import { afterEach, expect, it } from 'vitest';
 import { StorageFailedError } from '../src/errors.js';
 
@@ -8,14 +8,11 @@ const program = fileURLToPath(new URL('./descriptor-exhaustion.mjs', import.meta
 
 afterEach(cleanUp);
 
-it.skipIf(process.platform === 'win32')(
-  'waits until one is free, and then continues in a new segment (needs a POSIX system)',
-  async () => {
-    const command = [process.execPath, program, await temporaryDirectory('descriptors'), '500'];
-    const stdout = await new Subprocess(command, { descriptorsMax: 64 }).result();
-    expect(stdout).toBe('EMFILE\nsaved in 2 segments\n');
-  },
-);
+it(...needs('POSIX', 'waits until one is free, and then continues in a new segment'), async () => {
+  const command = [process.execPath, program, await temporaryDirectory('descriptors'), '500'];
+  const stdout = await new Subprocess(command, { descriptorsMax: 64 }).result();
+  expect(stdout).toBe('EMFILE\nsaved in 2 segments\n');
+});
 
 it('an error caused by missing descriptors does not blame the disk', () => {
   const cause = Object.assign(new Error('EMFILE: too many open files, open'), { code: 'EMFILE' });

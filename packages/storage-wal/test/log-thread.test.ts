@@ -6,7 +6,7 @@ import { Worker } from 'node:worker_threads';
 import type { NodeStorage } from '@synod/core';
 import { deferred } from '@synod/core/toolkit';
 import { injectDiskFault } from '@synod/testing/disk-faults';
-import { cleanUp, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { cleanUp, needs, temporaryDirectory, waitFor } from '@synod/testing/processes';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { threadPool } from '../src/disk/disk.js';
 import { LogThread } from '../src/disk/log-thread.js';
@@ -50,33 +50,30 @@ async function recoveredIndexes(): Promise<readonly number[]> {
   return indexes;
 }
 
-it.skipIf(process.platform === 'win32')(
-  'needs no thread of the pool for what a running node must do',
-  async () => {
-    const wal = await openWalDirectory(directory, { segmentBytesMax: 4096 });
-    const storage: NodeStorage = wal;
-    // Without a thread, the pool would stay full for all later tests of this process.
-    expect(wal.lastSyncMs).toBeDefined();
-    await storeSnapshot(wal, 1, Uint8Array.of(1));
-    await withFullPool(async () => {
-      for (let index = 1; index <= 6; index++) {
-        const entry = { ...entryOf(index), data: new Uint8Array(3000) };
-        await storage.save(writeOf([entry], { repairRecord: { term: index, isRepairable: true } }));
-      }
-      expect(wal.stats().segments).toBe(6);
-      await storage.incarnations.record('n2', 'ab'.repeat(16));
-      await storage.incarnations.mark?.('lost', 'a reason');
+it(...needs('POSIX', 'needs no thread of the pool for what a running node must do'), async () => {
+  const wal = await openWalDirectory(directory, { segmentBytesMax: 4096 });
+  const storage: NodeStorage = wal;
+  // Without a thread, the pool would stay full for all later tests of this process.
+  expect(wal.lastSyncMs).toBeDefined();
+  await storeSnapshot(wal, 1, Uint8Array.of(1));
+  await withFullPool(async () => {
+    for (let index = 1; index <= 6; index++) {
+      const entry = { ...entryOf(index), data: new Uint8Array(3000) };
+      await storage.save(writeOf([entry], { repairRecord: { term: index, isRepairable: true } }));
+    }
+    expect(wal.stats().segments).toBe(6);
+    await storage.incarnations.record('n2', 'ab'.repeat(16));
+    await storage.incarnations.mark?.('lost', 'a reason');
 
-      const lock = join(directory, 'lock');
-      fs.utimesSync(lock, 1, 1);
-      fs.rmSync(join(directory, 'identity'));
-      storage.maintain?.();
-      await expect(storage.failed).rejects.toThrow('identity was deleted');
-      expect(fs.statSync(lock).mtimeMs).toBeGreaterThan(1e12);
-    });
-    await storage.close();
-  },
-);
+    const lock = join(directory, 'lock');
+    fs.utimesSync(lock, 1, 1);
+    fs.rmSync(join(directory, 'identity'));
+    storage.maintain?.();
+    await expect(storage.failed).rejects.toThrow('identity was deleted');
+    expect(fs.statSync(lock).mtimeMs).toBeGreaterThan(1e12);
+  });
+  await storage.close();
+});
 
 it('makes one trip for a batch, and has counted the batch when it is acknowledged', async () => {
   const storage = await openWalDirectory(directory);

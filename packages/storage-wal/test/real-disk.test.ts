@@ -15,7 +15,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NodeStorage } from '@synod/core';
 import { injectDiskFault } from '@synod/testing/disk-faults';
-import { killSubprocesses, Subprocess, waitFor } from '@synod/testing/processes';
+import { killSubprocesses, needs, Subprocess, waitFor } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { lockDirectory } from '../src/disk/directory-lock.js';
 import { WatchedDirectory } from '../src/disk/watched-directory.js';
@@ -24,6 +24,7 @@ import { readLogEnd } from '../src/log/log-end.js';
 import {
   entryOf,
   indexesOf,
+  pretendPlatform,
   refuseThreads,
   rejectionOf,
   sharedFlag,
@@ -184,24 +185,18 @@ describe('the lock of a directory', () => {
     await (await openWalDirectory(directory)).close();
   });
 
-  it.runIf(process.platform === 'linux')(
-    'is taken over from a process that has ended and was not reaped (needs Linux)',
-    async () => {
-      // The program that replaces the shell does not know the child and never reaps it.
-      const parent = new Subprocess(['sh', '-c', 'sleep 60 & echo $!; exec sleep 60']);
-      onTestFinished(killSubprocesses);
-      const pid = Number((await parent.printed(/\d+\n/))[0]);
-      await waitFor(
-        'the exec',
-        async () => (await readFile(`/proc/${parent.pid}/comm`, 'utf8')) === 'sleep\n',
-      );
-      await writeFile(join(directory, 'lock'), JSON.stringify({ pid, host: hostname(), started: '' }));
-      expect(await rejectionOf(openWalDirectory(directory))).toBeInstanceOf(StorageLockedError);
-      process.kill(pid, 'SIGKILL');
-      await waitFor('a zombie', async () => (await readFile(`/proc/${pid}/stat`, 'utf8')).includes(') Z '));
-      await (await openWalDirectory(directory)).close();
-    },
-  );
+  it(...needs('Linux', 'is taken over from a process that has ended and was not reaped'), async () => {
+    // The program that replaces the shell does not know the child and never reaps it.
+    const parent = new Subprocess(['sh', '-c', 'sleep 60 & echo $!; exec sleep 60']);
+    onTestFinished(killSubprocesses);
+    const pid = Number((await parent.printed(/\d+\n/))[0]);
+    await waitFor('the exec', async () => (await readFile(`/proc/${parent.pid}/comm`, 'utf8')) === 'sleep\n');
+    await writeFile(join(directory, 'lock'), JSON.stringify({ pid, host: hostname(), started: '' }));
+    expect(await rejectionOf(openWalDirectory(directory))).toBeInstanceOf(StorageLockedError);
+    process.kill(pid, 'SIGKILL');
+    await waitFor('a zombie', async () => (await readFile(`/proc/${pid}/stat`, 'utf8')).includes(') Z '));
+    await (await openWalDirectory(directory)).close();
+  });
 
   it('is not taken over by another instance of the module, as in a worker thread', async () => {
     const storage = await openWalDirectory(directory);
@@ -238,6 +233,21 @@ describe('the lock of a directory', () => {
     await (await openWalDirectory(directory)).close();
   });
 
+  it('outside Linux, is respected while its owner is paused, and taken over once another program has its id', async () => {
+    if (process.platform === 'linux') pretendPlatform('darwin');
+    const path = join(directory, 'lock');
+    // Without renewals, the owner looks paused.
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const lock = await lockDirectory(directory);
+    const line = JSON.stringify({ ...JSON.parse(await readFile(path, 'utf8')), pid: process.ppid });
+    await writeFile(path, line);
+    await expect(lockDirectory(directory, 0)).rejects.toBeInstanceOf(StorageLockedError);
+    await lock.release();
+    await writeFile(path, line);
+    await (await lockDirectory(directory, 0)).release();
+  });
+
   it('is taken over from a container that has ended, whatever its host name and process id', async () => {
     const lock = await lockDirectory(directory);
     const owner = JSON.parse(await readFile(join(directory, 'lock'), 'utf8'));
@@ -248,19 +258,16 @@ describe('the lock of a directory', () => {
     await (await lockDirectory(directory, owner.hasKernelLock ? 1e9 : 100)).release();
   });
 
-  it.runIf(process.platform === 'linux')(
-    'of a container without flock is respected although it is not renewed (needs Linux)',
-    async () => {
-      vi.stubEnv('PATH', directory);
-      onTestFinished(() => void vi.unstubAllEnvs());
-      const lock = await lockDirectory(directory);
-      const owner = JSON.parse(await readFile(join(directory, 'lock'), 'utf8'));
-      await writeFile(join(directory, 'lock'), JSON.stringify({ ...owner, namespace: 'other' }));
-      await expect(lockDirectory(directory, 0)).rejects.toBeInstanceOf(StorageLockedError);
-      await lock.release();
-      await (await lockDirectory(directory, 0)).release();
-    },
-  );
+  it(...needs('Linux', 'of a container without flock is respected although it is not renewed'), async () => {
+    vi.stubEnv('PATH', directory);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const lock = await lockDirectory(directory);
+    const owner = JSON.parse(await readFile(join(directory, 'lock'), 'utf8'));
+    await writeFile(join(directory, 'lock'), JSON.stringify({ ...owner, namespace: 'other' }));
+    await expect(lockDirectory(directory, 0)).rejects.toBeInstanceOf(StorageLockedError);
+    await lock.release();
+    await (await lockDirectory(directory, 0)).release();
+  });
 
   it('of another machine is respected while it is renewed, and taken over afterwards', async () => {
     const path = join(directory, 'lock');

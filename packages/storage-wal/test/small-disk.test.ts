@@ -21,7 +21,7 @@ async function fill(folder: string): Promise<string> {
   return file;
 }
 
-describe('a disk of 12 MiB', () => {
+describe('a disk of 12 MiB (needs root on Linux)', () => {
   let folder = '';
 
   beforeEach(async (context) => {

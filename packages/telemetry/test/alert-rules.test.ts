@@ -82,7 +82,7 @@ const faults: Record<string, Record<string, string>> = {
   },
 };
 
-it('each alert fires during its fault, and not before or after it', async (context) => {
+it('each alert fires during its fault, and not before or after it (needs promtool)', async (context) => {
   requireProgram(context, 'promtool', 'prometheus');
   const tests = alertDefinitions.map(({ name }) => ({
     interval: '1m',

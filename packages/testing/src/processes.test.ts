@@ -4,6 +4,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import {
   cleanUp,
   eventually,
+  needs,
   requireProgram,
   reservePorts,
   Subprocess,
@@ -13,7 +14,7 @@ import {
 
 afterEach(cleanUp);
 
-it('collects the output of a process, and reports it if the process fails', async () => {
+it(...needs('POSIX', 'collects the output of a process, and reports it if the process fails'), async () => {
   const shell = new Subprocess(['sh', '-c', 'cat; echo problem >&2; exit 3'], { input: 'text' });
   expect(await shell.ended).toEqual({ code: 3, signal: null, stdout: 'text', stderr: 'problem\n' });
   await expect(shell.result()).rejects.toThrow(/exit code 3:\n.*problem/);
@@ -21,7 +22,7 @@ it('collects the output of a process, and reports it if the process fails', asyn
   await expect(new Subprocess(['no-such-program']).result()).rejects.toThrow('ENOENT');
 });
 
-it('cleanUp kills descendants and removes directories', async () => {
+it(...needs('POSIX', 'cleanUp kills descendants and removes directories'), async () => {
   const directory = await temporaryDirectory('clean');
   const shell = new Subprocess(['sh', '-c', 'sleep 600 & echo started; wait']);
   await shell.printed('started');
@@ -52,12 +53,15 @@ it('waits end with a timeout, or with an error that is not retryable', async () 
   ).rejects.toBe('final');
 });
 
-it('a missing program skips a test with a note, and fails it in CI', ({ onTestFinished }) => {
-  onTestFinished(() => void vi.unstubAllEnvs());
-  const skip = vi.fn();
-  vi.stubEnv('CI', '');
-  for (const program of ['sh', 'absent']) requireProgram({ skip }, program, 'tools');
-  expect(skip.mock.calls).toEqual([['needs absent (Debian: tools)']]);
-  vi.stubEnv('CI', 'true');
-  expect(() => requireProgram({ skip }, 'absent', 'tools')).toThrow('needs absent');
-});
+it(
+  ...needs('Linux', 'a missing program skips a test with a note, and fails it in CI'),
+  ({ onTestFinished }) => {
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const skip = vi.fn();
+    vi.stubEnv('CI', '');
+    for (const program of ['sh', 'absent']) requireProgram({ skip }, program, 'tools');
+    expect(skip.mock.calls).toEqual([['needs absent (Debian: tools)']]);
+    vi.stubEnv('CI', 'true');
+    expect(() => requireProgram({ skip }, 'absent', 'tools')).toThrow('needs absent');
+  },
+);

@@ -6,7 +6,7 @@
  */
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import * as net from 'node:net';
 import { tmpdir } from 'node:os';
@@ -52,6 +52,7 @@ export interface SkippableTest {
   skip(note: string): unknown;
 }
 
+const isWindows = process.platform === 'win32';
 /** Only meant to catch what hangs, so it is far longer than anything takes on a busy machine. */
 const waitMsMax = 60_000;
 /** Most polls are HTTP requests, which at a higher rate would take much of the CPU time of a test. */
@@ -73,7 +74,8 @@ let watchdog: Writable | undefined;
 
 /**
  * A child process, which the constructor starts. It has its own process group, as a command in a terminal has. The whole
- * group is killed by {@link cleanUp}, and at the latest when this process ends, even by SIGKILL.
+ * group is killed by {@link cleanUp}, and at the latest when this process ends, even by SIGKILL. Windows has
+ * no groups: there, `cleanUp` kills the descendants of a process only while it runs.
  */
 export class Subprocess {
   /** Standard output since the last start. */
@@ -161,7 +163,7 @@ export class Subprocess {
     const [program = '', ...args] = [...limit, ...this.command];
     // pnpm sets NODE_PATH, which would hide imports that fail for users.
     const environment = { ...process.env, NODE_PATH: '', NO_COLOR: '1', ...env };
-    const child = spawn(program, args, { ...options, env: environment, detached: true });
+    const child = spawn(program, args, { ...options, env: environment, detached: !isWindows });
     child.on('error', ({ message }) => this.#append('stderr', message));
     for (const name of ['stdout', 'stderr'] as const)
       child[name].setEncoding('utf8').on('data', (text: string) => this.#append(name, text));
@@ -226,7 +228,10 @@ export async function temporaryDirectory(name: string, parent = tmpdir()): Promi
 
 /** Kills all subprocesses and their descendants, and waits for their end. */
 export async function killSubprocesses(): Promise<void> {
-  for (const group of groups.keys()) sendSignal(-group, 'SIGKILL');
+  for (const group of groups.keys()) {
+    if (isWindows) killTree(group);
+    else sendSignal(-group, 'SIGKILL');
+  }
   await Promise.all(groups.values());
 }
 
@@ -300,24 +305,38 @@ export async function reserveAddress(): Promise<string> {
 }
 
 /**
- * Skips a test with the note "needs REQUIREMENT". If `CI` is set it throws instead, so that no test is left out
+ * Returns the title and the options of a test or suite that is skipped on other systems, with the reason in its title.
+ *
+ * @param system - `POSIX` is every system but Windows.
+ *
+ * @example
+ * ```ts
+ * it(...needs('POSIX', 'creates files for their owner only'), async () => {});
+ * ```
+ */
+export function needs(system: 'POSIX' | 'Linux', title: string): [title: string, options: { skip: boolean }] {
+  const skip = system === 'POSIX' ? isWindows : process.platform !== 'linux';
+  return [`${title} (needs ${system})`, { skip }];
+}
+
+/**
+ * Skips a test with the note "needs REQUIREMENT". If `CI` is set on Linux it throws instead, so that no test is left out
  * unnoticed.
  */
 export function skipWithout(test: SkippableTest, requirement: string): void {
-  if (process.env.CI) throw new Error(`this test needs ${requirement}`);
+  if (process.env.CI && process.platform === 'linux') throw new Error(`this test needs ${requirement}`);
   test.skip(`needs ${requirement}`);
 }
 
 /** Calls {@link skipWithout} if a program is not on the PATH. */
 export function requireProgram(test: SkippableTest, program: string, debianPackage: string): void {
-  if (spawnSync('sh', ['-c', 'command -v "$0"', program]).status !== 0)
-    skipWithout(test, `${program} (Debian: ${debianPackage})`);
+  if (!isOnPath(program)) skipWithout(test, `${program} (Debian: ${debianPackage})`);
 }
 
 /** Skips a test unless the programs of Kubernetes are on the PATH. Also in CI, because Debian does not have them. */
 export function requireKubernetes(test: SkippableTest): void {
   for (const program of ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubeadm', 'kubectl'])
-    if (spawnSync('sh', ['-c', 'command -v "$0"', program]).status !== 0)
+    if (!isOnPath(program))
       test.skip(`needs ${program} 1.34 or later (conda-forge: kubernetes-server and kubernetes-client)`);
 }
 
@@ -325,6 +344,12 @@ export function requireKubernetes(test: SkippableTest): void {
 export function requireMount(test: SkippableTest): void {
   if (spawnSync('unshare', ['--mount', 'mount', '-t', 'tmpfs', 'tmpfs', tmpdir()]).status !== 0)
     test.skip('needs root on Linux (to mount a small file system)');
+}
+
+function isOnPath(program: string): boolean {
+  const file = isWindows ? `${program}.exe` : program;
+  const folders = process.env.PATH?.split(path.delimiter) ?? [];
+  return folders.some((folder) => existsSync(path.resolve(folder, file)));
 }
 
 /** A block belongs to the process that listens on its last port. The kernel ends the reservation with the process. */
@@ -362,7 +387,9 @@ function tryListen(port: number): Promise<net.Server | undefined> {
  */
 function updateWatchdog(): void {
   // The id of a group without members can be reused.
-  for (const group of groups.keys()) if (!isAlive(-group)) groups.delete(group);
+  for (const group of groups.keys()) if (!isAlive(isWindows ? group : -group)) groups.delete(group);
+  // On Windows, Node.js itself ends its children with this process.
+  if (isWindows) return;
   if (watchdog === undefined) {
     const script = 'while read -r line; do last=$line; done; kill -s KILL -- $last';
     const shell = spawn('sh', ['-c', script], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
@@ -370,6 +397,12 @@ function updateWatchdog(): void {
     watchdog = shell.stdin.on('error', () => {});
   }
   watchdog.write(`${[...groups.keys()].map((group) => -group).join(' ')}\n`);
+}
+
+/** Kills a process of Windows and its descendants. */
+function killTree(pid: number): void {
+  spawnSync('taskkill', ['/pid', String(pid), '/t', '/f']);
+  sendSignal(pid, 'SIGKILL');
 }
 
 function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {

@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import tls from 'node:tls';
+import { needs } from '@synod/testing/processes';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { createAuthority, issueCertificate } from '../src/certificates.js';
@@ -149,8 +150,11 @@ it('serves requests on a port of its own relative to its path', async () => {
   expect(await (await fetch(`http://127.0.0.1:${portOf(b)}/synod/join`)).text()).toBe('transport /join');
 });
 
-it.skipIf(process.platform === 'win32')(
-  'connects through a proxy that ends TLS before a Unix domain socket, if its certificate is trusted',
+it(
+  ...needs(
+    'POSIX',
+    'connects through a proxy that ends TLS before a Unix domain socket, if its certificate is trusted',
+  ),
   async () => {
     const directory = mkdtempSync(join(tmpdir(), 'synod-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));

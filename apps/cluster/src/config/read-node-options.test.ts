@@ -13,8 +13,14 @@ import { readNodeOptions } from './read-node-options.js';
 const data = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-flags-'));
 afterAll(() => fs.rm(data, { recursive: true }));
 
+/** Splits a command line at spaces, except for those in the path of the temporary directory. */
+function wordsOf(line: string): string[] {
+  const words = line.replaceAll(data, '$DATA').match(/\S+/g) ?? [];
+  return words.map((word) => word.replaceAll('$DATA', data));
+}
+
 async function read(line: string, environment: NodeJS.ProcessEnv = {}) {
-  const flags = await readFlags('etcd', line.match(/\S+/g) ?? [], { ETCD_DATA_DIR: data, ...environment });
+  const flags = await readFlags('etcd', wordsOf(line), { ETCD_DATA_DIR: data, ...environment });
   return { ...(await readNodeOptions(flags)), notes: flags.notes.join('\n') };
 }
 
@@ -156,7 +162,7 @@ test.each([
 });
 
 async function readNode(line: string, environment: NodeJS.ProcessEnv = {}) {
-  const flags = await readFlags('node', line.match(/\S+/g) ?? [], { SYNOD_DATA: data, ...environment });
+  const flags = await readFlags('node', wordsOf(line), { SYNOD_DATA: data, ...environment });
   return await readNodeOptions(flags);
 }
 

@@ -7,6 +7,7 @@ import { createMembership, type EngineStart, logStart } from '@synod/core';
 import { readRecording, replayRun } from '@synod/core/recording';
 import { parseSettings, timingOf } from '@synod/node/internal';
 import { createRaftEngine, raftMessageCodec, restoreRaftEngine } from '@synod/raft';
+import { needs } from '@synod/testing/processes';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { NodeRecording, type RecordingEvent } from './node-recording.js';
 import { RecordingFiles, recordingExtension } from './recording-files.js';
@@ -112,7 +113,7 @@ const pausedOnce = (reason: RegExp) => [
 ];
 
 describe("a node's recording", () => {
-  it('keeps earlier starts, contains events and log lines, and is readable only by its owner', async () => {
+  it('keeps earlier starts, and contains events and log lines', async () => {
     await (await record()).finish();
     const { recording, write, finish } = await record();
     write();
@@ -120,7 +121,11 @@ describe("a node's recording", () => {
     const { runs, lines } = await finish();
     expect(runs.map(({ run }) => run)).toEqual([1, 2]);
     expect(lines.join('\n')).toMatch(/n1\.2 \{"type":"roleChanged".*"leader".*log: the disk is full/s);
-    expect((await fs.stat(path.join(directory, 'n1.2.1-a1.synodrec'))).mode & 0o077).toBe(0);
+  });
+
+  it(...needs('POSIX', 'is readable only by its owner'), async () => {
+    await (await record()).finish();
+    expect((await fs.stat(path.join(directory, 'n1.1.1-a1.synodrec'))).mode & 0o077).toBe(0);
   });
 
   it('stays within its size limit across starts by deleting its own oldest files', async () => {

@@ -1,9 +1,10 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
+import { needs } from '@synod/testing/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ProcessMonitor } from './process-monitor.js';
 
-it.runIf(process.platform === 'linux')('rarely reads the control group, unless a tick is late', () => {
+it(...needs('Linux', 'rarely reads the control group, unless a tick is late'), () => {
   let nowMs = 0;
   let throttled = 0;
   vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
