@@ -102,7 +102,12 @@ describe('a peer that stops reading', () => {
     const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], limits });
     const proxy = await NetworkProxy.startBefore(portOf(b));
     cleanups.push(() => proxy.close());
-    const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }], limits, heartbeatMs: 30 });
+    const a = await startNode('a', {
+      peers: [{ id: 'b', address: proxy.url }],
+      // More than the buffers of the system take, however few turns pass on a busy machine.
+      limits: { ...limits, protocolLaneBytesMax: 32 * mebibyte },
+      heartbeatMs: 30,
+    });
     await untilUp(a, 'b');
     proxy.pauseReading({ fromClient: true, fromServer: true });
     while (a.transport.connected().length > 0) {
