@@ -9,7 +9,7 @@ import { formatAmount, noticeInLine } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { RestClient } from '../api/rest-client.js';
 import type { ResultsDocument, WorkersDocument } from '../api/rest-documents.js';
-import { addSettingFlags } from '../config/shared-flags.js';
+import { addSettingFlags, settingOption } from '../config/shared-flags.js';
 import { exitCodes, exitUsage } from '../exit-codes.js';
 import { strategyNames } from '../gateway/node-balancer.js';
 import type { DemoWorkers } from '../local/demo-workers.js';
@@ -38,17 +38,21 @@ export function addDemoCommand(program: Command): void {
   const command = program
     .command('demo')
     .description('run a whole cluster on this machine, with its dashboard')
-    .option('--nodes <n>', 'number of nodes, 1 to 9 (default: the number in --data, or 3 for a new cluster)')
-    .option('--data <dir>', 'directory of the cluster (default: a temporary one, which is removed on exit)')
+    .addOption(settingOption('engine', 'consensus protocol: raft or paxos (default: raft)'))
+    .option('--nodes <n>', 'number of nodes, 1 to 9 (default: 3)')
+    .option('--workers <n>', 'number of workers, 0 to 9 (default: 3)')
+    .option('--port <n>', `port of the dashboard, 0 for any (default: ${portDefault}, or the next free one)`)
+    .option('--data <dir>', 'keep the data there, and continue with it (default: temporary data)')
+    .option('--smoke', 'check the store, failover and delivery, and exit')
+    .optionsGroup('More options:')
     .option('--bare', 'run only nodes and gateway: no first key, workers, recording or fault injection')
-    .option('--workers <n>', 'number of workers that use the store, 0 to 9 (default: 3, or 0 with --bare)')
     .option('--allow-faults', 'let synod fault and the dashboard inject faults, also with --bare')
-    .option('--smoke', 'check the store, delivery under packet faults and the failover of a worker, and exit')
     .option('--host <host>', 'address that the gateway listens on', '127.0.0.1')
-    .option('--port <n>', `port of the gateway, 0 for any (default: ${portDefault}, or the next free port)`)
-    .option('--strategy <name>', `load balancing strategy for reads: ${strategyNames()}`, 'adaptive')
-    .option('--verbose', 'print the complete output of all nodes');
-  addSettingFlags(command, sharedSettings).addHelpText('after', help).action(runDemo);
+    .option('--strategy <name>', `how the gateway balances reads: ${strategyNames()}`, 'adaptive')
+    .option('--verbose', 'print the complete output of all nodes')
+    .optionsGroup('Settings of the nodes:');
+  const settings = sharedSettings.filter((name) => name !== 'engine');
+  addSettingFlags(command, settings).addHelpText('after', help).action(runDemo);
 }
 
 const help = `
@@ -60,11 +64,11 @@ The settings of the store in "synod node --help", such as --quota-bytes, are pas
 names of certificates and tokens, {id} is replaced by the id of a node, or by gateway.
 
 Example:
-  $ synod demo --nodes 5
+  $ synod demo --engine paxos --nodes 5
   $ synod demo --bare --data ./synod-data
   $ synod put color green        (in another terminal)
 
-Ctrl-C stops everything. Start again with the same --data to continue.`;
+Ctrl-C stops everything. Start again with the same --data to continue, with the same number of nodes.`;
 
 async function runDemo(flags: DemoFlags): Promise<void> {
   const requested = shutdownRequested();
@@ -79,7 +83,7 @@ async function runDemo(flags: DemoFlags): Promise<void> {
     try {
       const result = await Promise.race([show(cluster, flags), requested]);
       if (result === undefined || flags.smoke === true) return;
-      printUsage(cluster, all.allowFaults === true, flags.data === undefined);
+      printUsage(cluster, flags);
       await requested;
     } finally {
       await cluster.stop();
@@ -113,9 +117,11 @@ async function show(cluster: LocalCluster, { bare, smoke }: DemoFlags): Promise<
   printStep('elected', `${leader} is leader in ${formatTerm(identity.engine, gateway.directory.term)}`);
   if (smoke || !bare) await showStore(cluster);
   if (workers === undefined) return 'shown';
-  const before = await showWorkers(workers);
-  if (smoke && workers.all.size > 1) await showFailover(workers, before);
-  if (smoke) await showDelivery(workers);
+  const before = await startWorkers(workers);
+  if (!smoke) return 'shown';
+  printWorkers(before);
+  if (workers.all.size > 1) await showFailover(workers, before);
+  await showDelivery(workers);
   return 'shown';
 }
 
@@ -187,10 +193,10 @@ async function showStore({ identity, gateway, clientSecurity }: LocalCluster): P
   }
 }
 
-async function showWorkers(workers: DemoWorkers): Promise<WorkersDocument> {
+function startWorkers(workers: DemoWorkers): Promise<WorkersDocument> {
   printLine(`starting ${formatAmount(workers.all.size, 'worker')}, each in its own process`);
   workers.start();
-  const document = await waitForWorkers(
+  return waitForWorkers(
     workers,
     'register, elect a leader, run their jobs and answer requests',
     ({ leader, runs, workers: all }) =>
@@ -198,8 +204,6 @@ async function showWorkers(workers: DemoWorkers): Promise<WorkersDocument> {
       runs > 0 &&
       all.every(({ addresses, requests, parts }) => addresses.length > 0 && parts > 0 && requests > 0),
   );
-  printWorkers(document);
-  return document;
 }
 
 /** Kills the worker that leads, and checks that the election, the share, the registry and the balancer react. */
@@ -282,17 +286,30 @@ function printStep(verb: string, text: string, colour: 'green' | 'red' = 'green'
   printLine(`${paint[colour](verb.padEnd(8))} ${text}`);
 }
 
-function printUsage(cluster: LocalCluster, allowsFaults: boolean, isTemporary: boolean): void {
-  const { gateway, identity, clientUrls, workers } = cluster;
+function printUsage(cluster: LocalCluster, { bare, allowFaults, data }: DemoFlags): void {
   printLine();
-  printLine(`  dashboard  ${paint.bold(gateway.url)}`);
+  printLine(`  dashboard  ${paint.bold(cluster.gateway.url)}`);
+  if (bare) printAddresses(cluster, allowFaults === true);
+  else printSuggestions(cluster);
+  printLine();
+  if (data === undefined) printLine(paint.dim('The data is temporary; use --data DIR to keep it.'));
+  printLine(paint.dim('Ctrl-C stops everything.'));
+}
+
+function printAddresses({ gateway, identity, clientUrls }: LocalCluster, allowsFaults: boolean): void {
   for (const [id, url] of clientUrls) printLine(`  node ${id.padEnd(5)} ${url}`);
   printLine(`  write      curl -X PUT --data-binary green ${gateway.url}/v1/kv/color`);
   printLine(`  read       curl ${gateway.url}/v1/kv/color`);
-  if (allowsFaults)
-    printLine(
-      `  kill       curl -X POST ${gateway.url}/v1/faults/${identity.nodes[0]}/kill    ${paint.dim(`(and …/restart${workers === undefined ? '' : '; also for w1'})`)}`,
-    );
-  if (isTemporary) printLine(paint.dim('  the data is temporary; use --data DIR to keep it'));
-  printLine(paint.dim('Ctrl-C stops everything.'));
+  if (!allowsFaults) return;
+  const kill = `curl -X POST ${gateway.url}/v1/faults/${identity.nodes[0]}/kill`;
+  printLine(`  kill       ${kill}    ${paint.dim('(and …/restart)')}`);
+}
+
+function printSuggestions({ workers }: LocalCluster): void {
+  printLine();
+  printLine('Open it in a browser, and try this:');
+  printLine('  - Kill the leading node, and watch the election.');
+  if (workers === undefined) return;
+  printLine("  - Change a worker's weight or slowness, or the strategy. The shares follow.");
+  printLine('  - Drop or corrupt packets. Each result still arrives once and in order.');
 }

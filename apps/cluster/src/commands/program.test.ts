@@ -64,6 +64,14 @@ it('messages name only commands and options that exist, and for which there is a
       expect(read(`apps/cluster/test/${file}.test.ts`)).toMatch(new RegExp(`runPrinted\\(\\s*'${name}`));
 });
 
+it('the help of the demo begins with the options that a visitor needs', async () => {
+  const help = (await createProgram('demo')).commands[0]?.helpInformation() ?? '';
+  const [first = ''] = help.split('More options:');
+  expect(first.match(/--[a-z-]+/g)?.join(' ')).toBe(
+    '--engine --nodes --workers --port --data --smoke --help',
+  );
+});
+
 /** Returns the product's code without comments, and with concatenated strings joined. */
 function sources(): string {
   const packages = readdirSync(new URL('packages', root)).filter((name) => !name.includes('.'));

@@ -14,16 +14,20 @@ export const clientPortFlags = ['cert', 'key', 'clientCa', 'tokenFile', 'insecur
 /** Adds settings of `synod node` to another command. The help leaves out those that concern only the store. */
 export function addSettingFlags(command: Command, names: readonly SettingName[]): Command {
   for (const name of names) {
-    const { type, range } = settingTable.program[name];
-    const value =
-      type === 'boolean' ? '[boolean]' : `<${/^[A-Z]+$/.test(range) ? range.toLowerCase() : 'value'}>`;
-    const option = new Option(`${spellSetting(name, 'node')} ${value}`, describeSetting(name, 'node'));
     const isOfStore = Object.hasOwn(settingTable.store, name) && !Object.hasOwn(settingTable.node, name);
-    // As for `synod node`, an empty variable is not set.
-    if (process.env[variableOf(name)] !== '') option.env(variableOf(name));
-    command.addOption(option.hideHelp(isOfStore));
+    command.addOption(settingOption(name).hideHelp(isOfStore));
   }
   return command;
+}
+
+/** Returns the option for one setting of `synod node`. */
+export function settingOption(name: SettingName, description = describeSetting(name, 'node')): Option {
+  const { type, range } = settingTable.program[name];
+  const value =
+    type === 'boolean' ? '[boolean]' : `<${/^[A-Z]+$/.test(range) ? range.toLowerCase() : 'value'}>`;
+  const option = new Option(`${spellSetting(name, 'node')} ${value}`, description);
+  // As for `synod node`, an empty variable is not set.
+  return process.env[variableOf(name)] === '' ? option : option.env(variableOf(name));
 }
 
 /** Returns the protection of a gateway's port, by the same rules as for a node. */
