@@ -79,6 +79,7 @@ const gatewayTable = (hasToken: boolean): Table => ({
   'DELETE /v1/faults': [withToken],
   'DELETE /v1/faults/*': [withToken],
   'POST /v1/faults/*': [withToken],
+  'POST /v1/workers': [withToken],
   'POST /v1/kv/*': [withToken],
   'GET /*': [withToken, '/unknown'],
   'PUT /*': [withToken, '/unknown'],

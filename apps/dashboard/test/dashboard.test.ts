@@ -332,6 +332,7 @@ describe('faults', () => {
       schedule: 'report',
       share: 'mailboxes',
       runs: 4,
+      balancing: { strategy: 'adaptive', weights: { w1: 1, w2: 7 } },
       requests: 60,
       failures: 0,
     };
@@ -349,11 +350,14 @@ describe('faults', () => {
     gateway.workers = {
       ...common,
       leader: { id: 'w2', token: 9 },
-      workers: [worker('w1', 'stopped', [], 0), { ...w2, requests: 60 }],
+      workers: [worker('w1', 'stopped', [], 0), { ...w2, requests: 60, latencyMs: 102 }],
     };
     await page.getByRole('button', { name: 'Restart w1' }).waitFor();
-    expect(await row('w1').textContent()).toMatch(/down.*not registered0 %/);
-    expect(await row('w2').textContent()).toMatch(/token 9 · 6 mailboxes.*registered as 127.0.0.1:2100 %/);
+    expect(await row('w1').textContent()).toMatch(/down.*not registeredno answers.*ms0 %/);
+    expect(await row('w2').textContent()).toMatch(
+      /token 9 · 6 mailboxes.*registered as 127.0.0.1:2102 ms.*ms100 %/,
+    );
+    expect(await page.getByLabel('Weight of w2').inputValue()).toBe('7');
     await page.getByText('18 delivered, 1 of them wrongly').waitFor();
     expect(await accessibilityProblems(page)).toEqual([]);
   });

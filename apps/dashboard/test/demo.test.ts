@@ -1,22 +1,52 @@
-// Tests the page with the demo's real workers, whose packets are dropped and corrupted from the page.
+// Tests the page with the demo's real workers, whose balancing and packets are changed from the page. The exact shares of
+// each strategy are tested in virtual time, in worker-traffic.test.ts.
 import { cleanUp } from '@synod/testing/processes';
+import type { Page } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { launchBrowser } from './browser.js';
 import { startCluster } from './started-cluster.js';
 
-it('shows dropped and corrupted results as caught, sent again and delivered once', async (context) => {
+const patiently = { timeout: 60_000 };
+
+it('shows all six packages, and how balancing and delivery react to its controls', async (context) => {
   const browser = await launchBrowser(context);
   onTestFinished(() => browser.close().then(cleanUp));
-  const { url } = await startCluster('--nodes=1', '--workers=1');
+  const { url } = await startCluster('--nodes=1', '--workers=2');
   const page = await browser.newPage({ viewport: { width: 360, height: 800 } });
   await page.goto(url);
+  for (const name of ['core', 'raft', 'paxos', 'transport-ws', 'balancer', 'integrity'])
+    await page.getByText(`@synod/${name}`).first().waitFor();
+  await checkBalancing(page);
+  await checkDelivery(page);
+});
+
+async function checkBalancing(page: Page): Promise<void> {
+  const worker = page.locator('[data-worker="w2"]');
+  const share = async () => Number.parseInt((await worker.getByText('of requests').textContent()) ?? '', 10);
+  await page.getByRole('button', { name: 'Weighted' }).click();
+  await page.getByLabel('Weight of w2').selectOption('10');
+  await expect.poll(share, patiently).toBeGreaterThan(70);
+
+  await page.getByRole('button', { name: 'Round robin' }).click();
+  await worker.getByText('ignored').waitFor();
+  await page.getByLabel('Slowness of w2').selectOption('1000 ms');
+  await worker.getByText(/\d s latency/).waitFor(patiently);
+
+  await page.getByLabel('Weight of w2').selectOption('1');
+  await page.getByRole('button', { name: 'Least request' }).click();
+  await expect.poll(share, patiently).toBeLessThan(30);
+  await page.getByLabel('Slowness of w2').selectOption('0 ms');
+  await page.getByRole('button', { name: 'Heal all', disabled: true }).waitFor();
+}
+
+async function checkDelivery(page: Page): Promise<void> {
   const results = page.getByRole('region', { name: 'Results over UDP' });
   const text = async () => (await results.getByRole('listitem').allTextContents()).join('\n');
   await results.waitFor();
   const count = async (label: string) =>
     Number(new RegExp(`([\\d,]+) ${label}`).exec(await text())?.[1]?.replaceAll(',', ''));
   const exceeds = (label: string, least: number) =>
-    expect.poll(() => count(label), { timeout: 60_000 }).toBeGreaterThan(least);
+    expect.poll(() => count(label), patiently).toBeGreaterThan(least);
   expect([await count('dropped'), await count('corrupted')]).toEqual([0, 0]);
 
   await results.getByRole('button', { name: 'Drop packets' }).click();
@@ -33,4 +63,4 @@ it('shows dropped and corrupted results as caught, sent again and delivered once
   await results.getByRole('button', { name: 'Corrupt packets', pressed: false }).waitFor();
   await exceeds('delivered', (await count('waiting')) + (await count('delivered')));
   expect(await text()).toMatch(/delivered, each once and in order.*\b(\d+) corrupted, \1 caught/s);
-});
+}

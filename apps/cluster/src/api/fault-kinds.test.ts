@@ -16,6 +16,7 @@ it.each([
   [{ type: 'cut', nodes: ['n1', 'n1'] }, '2 different nodes'],
   [{ type: 'loss', nodes: ['n1', 'n2'], amount: 100 }, 'from 1 to 99'],
   [{ type: 'slow-disk', nodes: ['n1'] }, 'from 1 to 10000'],
+  [{ type: 'slow-worker', amount: 5 }, 'the id of one worker'],
   [{ type: 'drop-results', nodes: ['w1'], amount: 5 }, 'omit the nodes'],
   [{ type: 'corrupt-results', amount: 101 }, 'from 1 to 100'],
 ])('refuses %j', (document, message) => {

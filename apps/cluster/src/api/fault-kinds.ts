@@ -34,6 +34,12 @@ const kinds: Readonly<Record<FaultType, FaultKind>> = {
     range: [-yearMs, yearMs],
     describe: ([node], ms) => `clock of ${node} ${Math.abs(ms) / 1000} s ${ms < 0 ? 'behind' : 'ahead'}`,
   },
+  'slow-worker': {
+    nodes: 1,
+    // Below the time after which the demo gives up a request.
+    range: [1, 5_000],
+    describe: ([worker], ms) => `${worker} slower by ${ms} ms`,
+  },
   'drop-results': {
     nodes: 0,
     range: [1, 100],
@@ -83,7 +89,8 @@ function parseNodes(value: unknown, type: FaultType): readonly NodeId[] {
   if (nodes.length === given.length && nodes.length === (expected ?? Math.max(1, nodes.length)))
     return type === 'cut-one-way' ? nodes : nodes.sort();
   if (expected === 0) throw new InvalidArgumentError(`${type} applies to all workers: omit the nodes`);
+  const noun = type === 'slow-worker' ? 'worker' : 'node';
   const needed =
-    expected === 1 ? 'the id of one node' : `the ids of ${expected ?? 'one or more'} different nodes`;
+    expected === 1 ? `the id of one ${noun}` : `the ids of ${expected ?? 'one or more'} different nodes`;
   throw new InvalidArgumentError(`the nodes are not valid: ${type} needs ${needed}`);
 }

@@ -126,11 +126,22 @@ export interface WorkersDocument {
   readonly leader?: { readonly id: string; readonly token: number } | undefined;
   /** How often the schedule has run. */
   readonly runs: number;
+  readonly balancing: BalancingDocument;
   /** Number of recent requests through the balancer. */
   readonly requests: number;
   /** Number of requests since the start that no worker has answered. */
   readonly failures: number;
 }
+
+/** How requests are distributed over the workers. `POST /v1/workers` changes it. */
+export interface BalancingDocument {
+  readonly strategy: WorkerStrategy;
+  /** By the id of the worker: 0 to 100. A worker with the weight 0 gets no requests. */
+  readonly weights: Readonly<Record<string, number>>;
+}
+
+/** A strategy of `@synod/balancer`. Its default is `adaptive`. */
+export type WorkerStrategy = 'adaptive' | 'round-robin' | 'smooth-weighted-round-robin' | 'least-request';
 
 /** One worker of `synod demo`. */
 export interface WorkerDocument {
@@ -142,6 +153,8 @@ export interface WorkerDocument {
   readonly parts: number;
   /** Number of the recent requests that it has answered. */
   readonly requests: number;
+  /** Mean latency of these requests; absent if there are none. */
+  readonly latencyMs?: number | undefined;
   readonly results: ResultsDocument;
 }
 
@@ -171,7 +184,7 @@ export type PacketOutcome = 'accepted' | 'dropped' | 'caught' | 'duplicate';
 /** Body of `POST /v1/faults`. */
 export interface Fault {
   readonly type: FaultType;
-  /** The node, the two ends of a link (sender first), or one side of a partition. Empty for faults of results. */
+  /** The node or worker, the two ends of a link (sender first), or one side of a partition. Empty for faults of results. */
   readonly nodes: readonly NodeId[];
   /** Size of the fault: a percentage of the packets, or milliseconds. Absent if the fault type has no amount. */
   readonly amount?: number | undefined;
@@ -196,5 +209,6 @@ export type FaultType =
   | 'slow-disk'
   | 'full-disk'
   | 'clock'
+  | 'slow-worker'
   | 'drop-results'
   | 'corrupt-results';

@@ -21,6 +21,7 @@ Example:
   $ synod fault slow-disk n1 300     add 300 ms to each sync
   $ synod fault full-disk n1         fail writes with ENOSPC
   $ synod fault clock n1 -60000      set the wall clock back by 60000 ms
+  $ synod fault slow-worker w1 1000  add 1000 ms to each request of a worker of the demo
   $ synod fault drop-results 20      lose 20 % of the UDP packets of the demo's workers
   $ synod fault corrupt-results 20   flip a bit in 20 % of them
   $ synod fault list                 show the faults and their ids

@@ -1,6 +1,6 @@
 import { HttpServer } from '@synod/etcd-server/internal/http';
 import { EventFeed } from '@synod/telemetry/internal';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { faultRoutes } from './fault-routes.js';
 
 it.each([
@@ -11,8 +11,9 @@ it.each([
   ['0.0.0.0', { tokens: ['secret'] }, { authorization: 'Bearer secret' }, 200],
 ])('a gateway on %s with %j answers the headers %j with %i', async (host, security, headers, status) => {
   const faults = { kill: async () => {}, restart: async () => {}, active: () => [], apply: () => {} };
+  const workers = { document: vi.fn(), balance: vi.fn() };
   const server = new HttpServer(
-    faultRoutes({ host, security, faults, events: new EventFeed(0) }, () => {}),
+    faultRoutes({ host, security, faults, workers, events: new EventFeed(0) }, () => {}),
     {},
     security,
   );
@@ -22,6 +23,8 @@ it.each([
     await fetch(url, { method: 'POST', headers, body: '{"type":"pause","nodes":["n1"]}' }),
     await fetch(url, { method: 'DELETE', headers }),
     await fetch(`${url}/n1/kill`, { method: 'POST', headers }),
+    await fetch(new URL('/v1/workers', url), { method: 'POST', headers, body: '{"weights":{"w1":2}}' }),
   ];
-  expect(responses.map((response) => response.status)).toEqual([status, status, status]);
+  expect(responses.map((response) => response.status)).toEqual([status, status, status, status]);
+  expect(workers.balance.mock.calls).toEqual(status === 200 ? [[{ weights: { w1: 2 } }]] : []);
 });

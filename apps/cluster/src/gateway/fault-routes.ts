@@ -1,4 +1,7 @@
-/** Routes of the gateway that inject and heal faults. The JSON documents are described in rest-documents.ts. */
+/**
+ * Routes of the gateway that inject and heal faults, and that change how the demo balances its workers. The JSON documents
+ * are described in rest-documents.ts.
+ */
 
 import type { NodeId } from '@synod/core';
 import {
@@ -15,12 +18,12 @@ import type { EventFeed } from '@synod/telemetry/internal';
 import { parseFault } from '../api/fault-kinds.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';
 
-type FaultParts = Pick<GatewayOptions, 'faults' | 'host' | 'security' | 'processOf'> & {
+type FaultParts = Pick<GatewayOptions, 'faults' | 'host' | 'security' | 'processOf' | 'workers'> & {
   readonly events: EventFeed;
 };
 
 /**
- * Returns the routes below `/v1/faults`.
+ * Returns the routes below `/v1/faults`, and `/v1/workers`.
  *
  * @param checkNode - Throws for an id that is not a member.
  */
@@ -31,6 +34,7 @@ export function faultRoutes(parts: FaultParts, checkNode: (id: NodeId) => void):
     route('DELETE', '/v1/faults', 'operator', (request) => heal(parts, request)),
     route('DELETE', '/v1/faults/*', 'operator', (request) => heal(parts, request, request.rest)),
     route('POST', '/v1/faults/*', 'operator', (request) => killOrRestart(parts, request, checkNode)),
+    route('POST', '/v1/workers', 'operator', (request) => balanceWorkers(parts, request)),
   ];
 }
 
@@ -91,6 +95,16 @@ async function killOrRestart(
   await control[action](node);
   publish(parts, action === 'kill' ? 'faultInjected' : 'faultHealed', `${node} killed`, timeMs);
   return json({ node, action, process: parts.processOf?.(node) });
+}
+
+async function balanceWorkers(parts: FaultParts, request: HttpRequest): Promise<HttpAnswer> {
+  authorize(parts, request);
+  if (parts.workers === undefined) {
+    const message = 'this demo has no workers: start it with --workers 3';
+    throw new RestError({ code: 'INVALID_ARGUMENT', message });
+  }
+  const change = await request.json('{"strategy": "least-request", "weights": {"w1": 3}}');
+  return json({ balancing: parts.workers.balance(change) });
 }
 
 function publish({ events }: FaultParts, type: string, message: string, timeMs = Date.now()): void {

@@ -3,7 +3,7 @@ import type { NodeId } from '@synod/core';
 import type { ClientPortSecurity } from '@synod/etcd-server/internal/http';
 import type { ProcessDocument } from '@synod/telemetry';
 import type { NodeAddress } from '../addresses.js';
-import type { ActiveFault, WorkersDocument } from '../api/rest-documents.js';
+import type { ActiveFault, BalancingDocument, WorkersDocument } from '../api/rest-documents.js';
 import type { ClientSecurity } from '../security/security-options.js';
 import type { ReadStrategy } from './node-balancer.js';
 
@@ -17,6 +17,13 @@ export interface FaultControl {
   active(): readonly ActiveFault[];
   /** Replaces the active faults. If any of the new faults cannot be applied, throws and changes nothing. */
   apply(faults: readonly ActiveFault[]): void;
+}
+
+/** Shows and controls the workers of the demo. */
+export interface WorkerControl {
+  document(): WorkersDocument;
+  /** Changes strategy and weights, and returns the result. If the change is invalid, throws and changes nothing. */
+  balance(change: Readonly<Record<string, unknown>>): BalancingDocument;
 }
 
 /** Options of a gateway. */
@@ -36,8 +43,8 @@ export interface GatewayOptions {
   readonly faults?: FaultControl;
   /** Returns the state of a node's process, if the process runs on this machine under the gateway's control. */
   readonly processOf?: (id: NodeId) => ProcessDocument | undefined;
-  /** Returns the state of the demo's workers. */
-  readonly workers?: () => WorkersDocument | undefined;
+  /** The workers of the demo. */
+  readonly workers?: WorkerControl | undefined;
   /** TLS and token settings of the client port. Default: no authentication, no TLS. */
   readonly security?: ClientPortSecurity;
   /** TLS and token settings for connections to nodes. */

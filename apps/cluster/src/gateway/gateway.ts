@@ -220,7 +220,7 @@ export class Gateway {
       leader: this.directory.leader()?.id,
       term: Math.max(0, ...nodes.map(({ status }) => status?.engine?.term ?? 0)),
       nodes,
-      workers: this.#options.workers?.(),
+      workers: this.#options.workers?.document(),
       gateway: {
         version,
         pid: process.pid,

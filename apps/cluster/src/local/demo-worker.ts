@@ -4,12 +4,18 @@
  * the result of each request over UDP, with `@synod/integrity`.
  */
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { connect, type Ownership } from '@synod/etcd-client';
 import type { NodeReport } from './node-process.js';
 import { ResultSender } from './result-sender.js';
-import { demoNames, type WorkerReceipt, type WorkerSettings } from './worker-settings.js';
+import {
+  demoNames,
+  type WorkerFaults,
+  type WorkerReceipt,
+  type WorkerSettings,
+  workMs,
+} from './worker-settings.js';
 
 /** Shorter than an application would choose, so that a killed worker is missed soon. */
 const ttlMs = 3000;
@@ -26,12 +32,14 @@ process
   .on('disconnect', stop);
 if (!process.connected) stop();
 
+let delayMs = 0;
+process.on('message', (faults: WorkerFaults) => {
+  delayMs = faults.delayMs;
+});
+
 const results = new ResultSender(resultPort);
-const server = createServer((_request, response) => {
-  const sender = results.send();
-  if (sender === undefined) response.writeHead(503).end();
-  else response.writeHead(202).end(JSON.stringify({ id, sender } satisfies WorkerReceipt));
-}).listen(0, '127.0.0.1');
+const server = createServer((_request, response) => setTimeout(answer, workMs + delayMs, response));
+server.listen(0, '127.0.0.1');
 await once(server, 'listening');
 process.send?.({ type: 'listening' } satisfies NodeReport, () => {});
 const instance = { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, metadata: { id } };
@@ -42,6 +50,13 @@ Promise.all([
   client.schedule(demoNames.schedule, '*/2 * * * * *', countRun, { ttlMs, processName: id }),
   client.share(demoNames.share, mailboxes, openMailbox, { ttlMs, processName: id }),
 ]).catch(({ message }: Error) => process.send?.({ type: 'failed', message } satisfies NodeReport, stop));
+
+/** Sends the result of a request over UDP, and a receipt as the response. */
+function answer(response: ServerResponse): void {
+  const sender = results.send();
+  if (sender === undefined) response.writeHead(503).end();
+  else response.writeHead(202).end(JSON.stringify({ id, sender } satisfies WorkerReceipt));
+}
 
 /** Counts the runs. The guard makes the store refuse the write of a worker that was taken for dead. */
 async function countRun({ signal, guard }: Ownership): Promise<void> {

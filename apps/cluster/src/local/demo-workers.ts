@@ -4,18 +4,14 @@
  * shows what an application sees.
  */
 import { fileURLToPath } from 'node:url';
-import { balancedFetch } from '@synod/balancer/fetch';
 import { type Client, connect, type DiscoveredInstance, type Leader } from '@synod/etcd-client';
-import type { Fault, WorkersDocument } from '../api/rest-documents.js';
+import type { BalancingDocument, Fault, WorkersDocument } from '../api/rest-documents.js';
 import type { ClientSecurity } from '../security/security-options.js';
 import { type NodeOutput, NodeProcess } from './node-process.js';
 import { ResultReceiver } from './result-receiver.js';
-import { demoNames, type WorkerReceipt, type WorkerSettings } from './worker-settings.js';
+import { demoNames, type WorkerSettings } from './worker-settings.js';
+import { WorkerTraffic } from './worker-traffic.js';
 
-const requestIntervalMs = 50;
-/** Number of recent requests whose distribution is reported: those of three seconds. */
-const recentRequests = 60;
-const requestTimeoutMs = 10_000;
 /** The build puts the worker beside the program. */
 const workerFile = fileURLToPath(new URL('./demo-worker.js', import.meta.url));
 
@@ -24,19 +20,16 @@ export class DemoWorkers {
   readonly all = new Map<string, { readonly process: NodeProcess; readonly results: ResultReceiver }>();
   readonly #store: Pick<WorkerSettings, 'endpoints' | 'access'>;
   readonly #client: Client;
-  readonly #fetch = balancedFetch([]);
+  readonly #traffic: WorkerTraffic;
+  #faults: readonly Fault[] = [];
   #instances: readonly DiscoveredInstance[] = [];
   #leader: Leader | undefined;
   #runs = 0;
   /** The worker that reads each mailbox. */
   readonly #readers = new Map<string, unknown>();
-  /** The workers that answered the recent requests, oldest first; `undefined` for a request that failed. */
-  readonly #answers: (string | undefined)[] = [];
-  #failures = 0;
-  #timer: NodeJS.Timeout | undefined;
 
   /** @param endpoints - Client URLs of the nodes. */
-  constructor(endpoints: readonly string[], security: ClientSecurity) {
+  constructor(ids: readonly string[], endpoints: readonly string[], security: ClientSecurity) {
     const [ca, cert, key] = [security.ca, security.cert, security.key].map((pem) => pem?.toString());
     const access = {
       token: security.token,
@@ -45,6 +38,7 @@ export class DemoWorkers {
     // The dashboard reports outages of the store itself.
     this.#client = connect(endpoints, { ...access, onWarning: () => {} });
     this.#store = { endpoints, access };
+    this.#traffic = new WorkerTraffic(ids, ({ id, sender }) => this.all.get(id)?.results.report(sender));
   }
 
   /** Adds a worker, and opens the port for its results. */
@@ -58,11 +52,13 @@ export class DemoWorkers {
   /** Starts the processes and the requests. */
   start(): void {
     for (const worker of this.all.values()) worker.process.start();
+    this.setFaults(this.#faults);
     const { service, election, schedule, share } = demoNames;
     void follow(this.#client.discover(service), (instances) => {
       this.#instances = instances;
       // After an outage of the store, all leases can expire although the workers still answer.
-      if (instances.length > 0) this.#fetch.update(instances);
+      if (instances.length === 0) return;
+      this.#traffic.update(instances.map(({ url, metadata }) => ({ id: String(metadata?.id), url })));
     });
     void follow(this.#client.leader(election), (leader) => {
       this.#leader = leader;
@@ -73,12 +69,22 @@ export class DemoWorkers {
     void follow(this.#client.keys(`${share}/`).watch(), ({ changes: [change] }) => {
       if (change?.type === 'put') this.#readers.set(change.key, change.value);
     });
-    this.#timer = setInterval(() => void this.#request(), requestIntervalMs);
   }
 
-  /** Replaces the faults that apply to the packets with results. */
+  /** Replaces the faults that apply to the workers and their packets. Call it again after the restart of a worker. */
   setFaults(faults: readonly Fault[]): void {
-    for (const { results } of this.all.values()) results.faults = faults;
+    this.#faults = faults;
+    for (const [id, { process, results }] of this.all) {
+      const slowness = faults.find(({ type, nodes }) => type === 'slow-worker' && nodes.includes(id));
+      process.send({ delayMs: slowness?.amount ?? 0 });
+      results.faults = faults;
+    }
+  }
+
+  /** See {@link WorkerTraffic.balance}. Returns the new strategy and weights. */
+  balance(change: Readonly<Record<string, unknown>>): BalancingDocument {
+    this.#traffic.balance(change);
+    return this.#traffic.balancing;
   }
 
   /** Returns what the dashboard shows. */
@@ -88,7 +94,7 @@ export class DemoWorkers {
       process: worker.process.document(),
       results: worker.results.document(),
       addresses: this.#instances.filter(({ metadata }) => metadata?.id === id).map(({ address }) => address),
-      requests: this.#answers.filter((answer) => answer === id).length,
+      ...this.#traffic.recentOf(id),
       parts: [...this.#readers.values()].filter((reader) => reader === id).length,
     }));
     const leader = this.#leader && { id: this.#leader.value, token: this.#leader.token };
@@ -97,27 +103,17 @@ export class DemoWorkers {
       workers,
       leader,
       runs: this.#runs,
-      requests: this.#answers.length,
-      failures: this.#failures,
+      balancing: this.#traffic.balancing,
+      requests: this.#traffic.requests,
+      failures: this.#traffic.failures,
     };
   }
 
   /** Resolves when all processes have exited. */
   async stop(): Promise<void> {
-    clearInterval(this.#timer);
+    this.#traffic.stop();
     await Promise.all([this.#client.close(), ...[...this.all.values()].map(({ process }) => process.stop())]);
     for (const { results } of this.all.values()) results.close();
-  }
-
-  async #request(): Promise<void> {
-    // The requests begin when the first worker is listed.
-    if (this.#instances.length === 0 && this.#answers.length === 0) return;
-    const answer = await this.#fetch('/', { signal: AbortSignal.timeout(requestTimeoutMs) })
-      .then((response) => response.json() as Promise<WorkerReceipt>)
-      .catch(() => undefined);
-    if (answer === undefined) this.#failures++;
-    else this.all.get(answer.id)?.results.report(answer.sender);
-    if (this.#answers.push(answer?.id) > recentRequests) this.#answers.shift();
   }
 }
 

@@ -7,11 +7,12 @@
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
+import { parseChoice } from '@synod/core/toolkit';
 import { parseIntegerText, RestError, urlOf } from '@synod/etcd-server/internal/http';
 import type { SettingName } from '@synod/node';
 import { settingTable } from '@synod/node/internal';
 import { parseHostPort, type Scheme } from '../addresses.js';
-import type { ActiveFault } from '../api/rest-documents.js';
+import type { ActiveFault, FaultType } from '../api/rest-documents.js';
 import { type FlagValues, formatFlags, readFlags, settingNames, variableOf } from '../config/flags.js';
 import { readGatewaySecurity } from '../config/shared-flags.js';
 import { type Gateway, startGateway } from '../gateway/gateway.js';
@@ -105,8 +106,10 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
     const all = { ...flagsOf(id, flags), ...own, cluster, peers, clientUrls: listOf(clientUrls) };
     processes.set(id, new NodeProcess(id, argumentsOf(all), output, withoutVariables));
   }
-  const workers = workerCount === 0 ? undefined : new DemoWorkers([...clientUrls.values()], clientSecurity);
-  for (let number = 1; number <= workerCount; number++) await workers?.add(`w${number}`, output);
+  const workerIds = Array.from({ length: workerCount }, (_, at) => `w${at + 1}`);
+  const workers =
+    workerCount === 0 ? undefined : new DemoWorkers(workerIds, [...clientUrls.values()], clientSecurity);
+  for (const id of workerIds) await workers?.add(id, output);
   const faults = flags.allowFaults ? localFaults(processes, ports.peers, data, workers) : undefined;
   const gateway = await startGateway({
     nodes: [...clientUrls].map(([id, url]) => ({ id, url })),
@@ -116,7 +119,7 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
     security,
     nodeSecurity: clientSecurity,
     processOf: (id) => (processes.get(id) ?? workers?.all.get(id)?.process)?.document(),
-    workers: () => workers?.document(),
+    workers,
     ...(faults === undefined ? {} : { faults }),
   });
   for (const node of processes.values()) node.start();
@@ -204,11 +207,8 @@ function localFaults(
   }
 
   function check({ type, nodes }: ActiveFault): void {
+    if (type === 'slow-worker' || nodes.length === 0) return checkWorkers(type, nodes);
     for (const id of nodes) processOf(id);
-    if (nodes.length === 0 && workers === undefined)
-      throw new InvalidArgumentError(
-        `${type} needs workers, but this demo has none: start it with --workers 3`,
-      );
     if (type === 'partition' && nodes.length === processes.size)
       throw new InvalidArgumentError(
         'the partition has all nodes on one side: leave at least one on the other',
@@ -220,6 +220,14 @@ function localFaults(
         message: 'Windows cannot pause a process: use a partition',
       });
     for (const id of nodes) running(id);
+  }
+
+  function checkWorkers(type: FaultType, ids: readonly string[]): void {
+    if (workers === undefined)
+      throw new InvalidArgumentError(
+        `${type} needs workers, but this demo has none: start it with --workers 3`,
+      );
+    for (const id of ids) parseChoice(id, 'the worker', [...workers.all.keys()]);
   }
 
   function running(id: NodeId): NodeProcess {

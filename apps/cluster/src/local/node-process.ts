@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import type { NodeId } from '@synod/core';
 import type { ProcessDocument } from '@synod/telemetry';
 import type { NodeFaults } from './node-faults.js';
+import type { WorkerFaults } from './worker-settings.js';
 
 /** Messages that a node's process sends to its parent over the IPC channel. */
 export type NodeReport =
@@ -122,8 +123,8 @@ export class NodeProcess {
       this.#isPaused = isPaused;
   }
 
-  /** Sends faults to the agent in the process. Does nothing if the process has exited. */
-  send(faults: NodeFaults): void {
+  /** Sends faults to the agent of a node, or to a worker. Does nothing if the process has exited. */
+  send(faults: NodeFaults | WorkerFaults): void {
     if (this.#child?.connected) this.#child.send(faults, () => {});
   }
 

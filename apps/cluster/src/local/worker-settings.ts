@@ -9,6 +9,15 @@ export const demoNames = {
   share: 'mailboxes',
 } as const;
 
+/** Time that a worker takes for a request. It only waits, so requests overlap at no cost. */
+export const workMs = 100;
+
+/** Sent to a worker over the IPC channel whenever the injected faults change. */
+export interface WorkerFaults {
+  /** Added to the time of each request. */
+  readonly delayMs: number;
+}
+
 /** Passed to a worker as JSON in the environment variable `SYNOD_WORKER`, because arguments are visible to other users. */
 export interface WorkerSettings {
   readonly id: string;

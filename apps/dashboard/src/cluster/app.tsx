@@ -2,6 +2,7 @@
 import type { RenderableProps } from 'preact';
 import { useEffect, useErrorBoundary, useReducer } from 'preact/hooks';
 import { DialogButton } from '../components/containers.js';
+import { PackageName } from '../components/marks.js';
 import { PageHeader } from '../components/page-header.js';
 import { EventTimeline } from '../events/event-timeline.js';
 import { formatCount, formatTerm } from '../formatting.js';
@@ -106,6 +107,7 @@ function Nodes({ state, cluster, control }: PanelsProperties & { readonly contro
         )}
         <LogLegend />
       </div>
+      {cluster.workers && <NodePackages engine={engineOf(cluster) ?? 'raft'} />}
       <ul class="nodes">
         {cluster.nodes.map((node) => (
           <NodeCard
@@ -119,6 +121,18 @@ function Nodes({ state, cluster, control }: PanelsProperties & { readonly contro
         ))}
       </ul>
     </section>
+  );
+}
+
+/** Tells a visitor of the demo what the nodes consist of. */
+function NodePackages({ engine }: { readonly engine: string }) {
+  const other = engine === 'paxos' ? 'raft' : 'paxos';
+  return (
+    <p class="panel-note node-packages">
+      They agree on a log with <PackageName name={engine} />, over <PackageName name="transport-ws" />. Start
+      the demo with <code>--engine {other}</code> to run <PackageName name={other} /> instead. All share the
+      types of <PackageName name="core" />.
+    </p>
   );
 }
 

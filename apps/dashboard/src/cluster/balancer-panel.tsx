@@ -31,6 +31,7 @@ export function BalancerPanel({
     <Panel
       name="balancer"
       title="Balancer"
+      packageName="balancer"
       note={`${formatAmount(total, 'read', 'reads')} in the last ${recentSeconds} s`}
     >
       <ul class="shares">

@@ -2,7 +2,13 @@
 
 import { useEffect, useState } from 'preact/hooks';
 import { Refusal } from '../components/fields.js';
-import type { ActiveFault, ClusterDocument, Fault, ProcessDocument } from '../gateway/documents.js';
+import type {
+  ActiveFault,
+  BalancingDocument,
+  ClusterDocument,
+  Fault,
+  ProcessDocument,
+} from '../gateway/documents.js';
 import { type RequestProblem, send } from '../gateway/gateway-requests.js';
 
 interface FaultKind {
@@ -138,31 +144,41 @@ export function ProcessButton({ id, process, control }: ProcessButtonProperties)
   );
 }
 
-// Injects and heals the faults of `v1/faults`.
+// Injects and heals the faults of `v1/faults`, and changes the balancing of `v1/workers`.
 
 /** The injected faults, and the methods that change them. The methods never reject. */
 export interface FaultControl {
   /** Whether the gateway allows faults. */
   readonly isEnabled: boolean;
   readonly active: readonly ActiveFault[];
+  /** The balancing of the workers, for a short time after it was changed. */
+  readonly balancing: BalancingDocument | undefined;
   /** Error of the last request. */
   readonly problem: RequestProblem | undefined;
   inject(fault: Fault): Promise<void>;
   killOrRestart(node: string, action: 'kill' | 'restart'): Promise<void>;
   /** Heals the fault with the given id, or all faults if the id is omitted. */
   heal(id?: string): Promise<void>;
+  /** Changes the strategy, or the weights of some workers. */
+  balance(change: Partial<BalancingDocument>): Promise<void>;
+}
+
+/** The response to a change. */
+interface Changed {
+  readonly faults?: readonly ActiveFault[];
+  readonly balancing?: BalancingDocument;
 }
 
 /**
- * After a change, the faults in its response are shown for this long instead of the polled faults, because a poll may
- * have started before the change.
+ * After a change, its response is shown for this long instead of the polled state, because a poll may have
+ * started before the change.
  */
 const responseMs = 1500;
 const problemMs = 15_000;
 
 /** Returns the faults of a cluster. A change shows as soon as the gateway has confirmed it. */
 export function useFaultControl(cluster: ClusterDocument): FaultControl {
-  const [last, setLast] = useState<{ faults?: readonly ActiveFault[]; problem?: RequestProblem }>();
+  const [last, setLast] = useState<Changed & { readonly problem?: RequestProblem }>();
   useEffect(() => {
     const timer = setTimeout(() => setLast(undefined), last?.problem === undefined ? responseMs : problemMs);
     return () => clearTimeout(timer);
@@ -170,17 +186,19 @@ export function useFaultControl(cluster: ClusterDocument): FaultControl {
 
   async function request(url: string, init: RequestInit): Promise<void> {
     setLast(undefined);
-    const sent = await send<{ faults?: ActiveFault[] }>(url, init);
+    const sent = await send<Changed>(url, init);
     setLast(sent.type === 'problem' ? { problem: sent } : sent.body);
   }
 
   return {
     isEnabled: cluster.gateway.faultsEnabled,
     active: last?.faults ?? cluster.gateway.faults ?? [],
+    balancing: last?.balancing,
     problem: last?.problem,
     inject: (fault) => request('v1/faults', { method: 'POST', body: JSON.stringify(fault) }),
     killOrRestart: (node, action) => request(`v1/faults/${node}/${action}`, { method: 'POST' }),
     heal: (id) =>
       request(id === undefined ? 'v1/faults' : `v1/faults/${encodeURIComponent(id)}`, { method: 'DELETE' }),
+    balance: (change) => request('v1/workers', { method: 'POST', body: JSON.stringify(change) }),
   };
 }

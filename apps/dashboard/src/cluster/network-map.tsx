@@ -45,7 +45,7 @@ export function NetworkMap({ cluster, findings, control }: NetworkMapProperties)
   }
 
   return (
-    <Panel name="network" title="Network" note="round trip and loss of 10 pings">
+    <Panel name="network" title="Network" packageName="transport-ws" note="round trip and loss of 10 pings">
       <div class="map">
         {cluster.gateway.faultsEnabled && (
           <p

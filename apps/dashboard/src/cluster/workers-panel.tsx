@@ -1,14 +1,32 @@
-/** Panel with the workers of the demo: the registry, the leader, the schedule, and the parts, requests and results of each. */
+/**
+ * Panel with the workers of the demo: the registry, the leader, the schedule, the balancing strategy, and the parts,
+ * requests and results of each worker.
+ */
 import { Panel } from '../components/containers.js';
-import { RoleMark } from '../components/marks.js';
-import { formatAmount, formatCount } from '../formatting.js';
-import type { ResultsDocument, WorkerDocument, WorkersDocument } from '../gateway/documents.js';
+import { Select } from '../components/fields.js';
+import { PackageName, RoleMark } from '../components/marks.js';
+import { formatAmount, formatCount, formatLatency } from '../formatting.js';
+import type {
+  ResultsDocument,
+  WorkerDocument,
+  WorkerStrategy,
+  WorkersDocument,
+} from '../gateway/documents.js';
 import { type FaultControl, ProcessButton } from './fault-bar.js';
 
 interface WorkersProperties {
   readonly document: WorkersDocument;
   readonly control: FaultControl;
 }
+
+const strategies: readonly (readonly [strategy: WorkerStrategy, label: string, effect: string])[] = [
+  ['round-robin', 'Round robin', 'Takes turns. Ignores slowness, and weights other than 0.'],
+  ['smooth-weighted-round-robin', 'Weighted', 'Follows the weights exactly. Ignores slowness.'],
+  ['least-request', 'Least request', 'Picks the fewest requests in flight, relative to the weight.'],
+  ['adaptive', 'Default', 'Follows the weights, but avoids a worker that is over twice as slow.'],
+];
+const weights = [0, 1, 2, 3, 5, 10];
+const delaysMs = [0, 50, 300, 1000, 3000];
 
 const packetFaults = [
   ['drop-results', 'Drop packets'],
@@ -17,7 +35,8 @@ const packetFaults = [
 const faultPercent = 20;
 
 /** Panel with one row for each worker. */
-export function WorkersPanel({ document, control }: WorkersProperties) {
+export function WorkersPanel({ document: polled, control }: WorkersProperties) {
+  const document = { ...polled, balancing: control.balancing ?? polled.balancing };
   const { service, schedule, workers, runs, failures } = document;
   const listed = workers.filter(({ addresses }) => addresses.length > 0).length;
   const note = [
@@ -27,6 +46,7 @@ export function WorkersPanel({ document, control }: WorkersProperties) {
   ];
   return (
     <Panel name="workers" title="Workers" note={note.join(' · ')}>
+      <Strategies document={document} control={control} />
       <ul class="workers">
         {workers.map((worker) => (
           <Worker key={worker.id} worker={worker} document={document} control={control} />
@@ -37,24 +57,56 @@ export function WorkersPanel({ document, control }: WorkersProperties) {
   );
 }
 
+function Strategies({ document: { balancing }, control }: WorkersProperties) {
+  const [, , effect] = strategies.find(([strategy]) => strategy === balancing.strategy) ?? [];
+  return (
+    <section class="strategies" aria-labelledby="strategies-title">
+      <h3 id="strategies-title">Load balancing</h3>
+      <PackageName name="balancer" />
+      <div class="toolbar">
+        {strategies.map(([strategy, label]) => (
+          <button
+            key={strategy}
+            type="button"
+            aria-pressed={strategy === balancing.strategy}
+            disabled={!control.isEnabled}
+            onClick={() => void control.balance({ strategy })}
+          >
+            {label}
+          </button>
+        ))}
+      </div>
+      <p aria-live="polite">{effect}</p>
+    </section>
+  );
+}
+
 function Worker({ worker, document, control }: WorkersProperties & { readonly worker: WorkerDocument }) {
-  const { id, process, addresses, requests, parts, results } = worker;
+  const { id, process, addresses, requests, latencyMs, parts, results } = worker;
   const isDown = process.state === 'stopped';
   const token = document.leader?.id === id ? document.leader.token : undefined;
   const percent = Math.round((100 * requests) / Math.max(1, document.requests));
   const listing = isDown ? 'registered until its lease expires' : `registered as ${addresses.join(', ')}`;
   return (
     <li data-worker={id}>
-      <RoleMark displayedState={isDown ? 'down' : token === undefined ? 'follower' : 'leader'} />
-      <b>{id}</b>
-      <span>
-        {token === undefined ? isDown ? 'down' : 'follows' : <b>leads, token {token}</b>}
-        {` · ${parts} ${document.share}`}
-      </span>
-      <ProcessButton id={id} process={process} control={control} />
+      <div class="worker-head">
+        <RoleMark displayedState={isDown ? 'down' : token === undefined ? 'follower' : 'leader'} />
+        <b>{id}</b>
+        <span>
+          {token === undefined ? isDown ? 'down' : 'follows' : <b>leads, token {token}</b>}
+          {` · ${parts} ${document.share}`}
+        </span>
+        <ProcessButton id={id} process={process} control={control} />
+      </div>
       <span class="panel-note">{addresses.length === 0 ? 'not registered' : listing}</span>
+      <span class="worker-share">
+        {latencyMs === undefined ? 'no answers' : `${formatLatency(latencyMs)} latency`}
+      </span>
+      <WorkerSettings id={id} document={document} control={control} />
       <span class="share-bar" style={{ '--share': `${percent}%` }} />
-      <span class="worker-share">{percent} % of requests</span>
+      <span class="worker-share">
+        <b>{percent} %</b> of requests
+      </span>
       <span class="packets" aria-hidden="true">
         {results.recent.map((outcome, at) => (
           <i key={at} class={`packet is-${outcome}`} />
@@ -63,6 +115,50 @@ function Worker({ worker, document, control }: WorkersProperties & { readonly wo
       <span class="worker-share">{formatAmount(results.delivered, 'result')}</span>
     </li>
   );
+}
+
+/** The weight and the slowness of a worker. Slowness is a fault, so "Heal all" ends it. */
+function WorkerSettings({
+  id,
+  document: { balancing },
+  control,
+}: WorkersProperties & { readonly id: string }) {
+  const weight = balancing.weights[id] ?? 1;
+  const slowness = control.active.find(({ type, nodes }) => type === 'slow-worker' && nodes.includes(id));
+  const delayMs = slowness?.amount ?? 0;
+  const setDelay = (amount: number) => {
+    if (amount > 0) void control.inject({ type: 'slow-worker', nodes: [id], amount });
+    else if (slowness !== undefined) void control.heal(slowness.id);
+  };
+  return (
+    <div class="worker-settings">
+      <span>
+        weight
+        <Select
+          label={`Weight of ${id}`}
+          options={including(weights, weight)}
+          state={[weight, (value) => void control.balance({ weights: { [id]: value } })]}
+          disabled={!control.isEnabled}
+        />
+        {balancing.strategy === 'round-robin' && weight > 0 && <em>ignored</em>}
+      </span>
+      <span>
+        slower by
+        <Select
+          label={`Slowness of ${id}`}
+          options={including(delaysMs, delayMs)}
+          textOf={(ms) => `${ms} ms`}
+          state={[delayMs, setDelay]}
+          disabled={!control.isEnabled}
+        />
+      </span>
+    </div>
+  );
+}
+
+/** Adds a value that was set through the REST interface to the usual choices. */
+function including(choices: readonly number[], value: number): readonly number[] {
+  return [...new Set([...choices, value])].sort((left, right) => left - right);
 }
 
 /** The counts of all workers. They are also the legend of the workers' packets. */
@@ -79,6 +175,7 @@ function Results({ document: { workers }, control }: WorkersProperties) {
   return (
     <section class="results" aria-labelledby="results-title">
       <h3 id="results-title">Results over UDP</h3>
+      <PackageName name="integrity" />
       {control.isEnabled &&
         packetFaults.map(([type, label]) => {
           const isActive = control.active.some(({ id }) => id === type);

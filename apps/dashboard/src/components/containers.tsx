@@ -1,21 +1,25 @@
 /** Containers that all pages share: panels, tables, dialogs and scrollable areas. They work with the keyboard. */
 import type { ComponentChildren, RenderableProps } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { PackageName } from './marks.js';
 
 interface PanelProperties {
   /** Gives the panel the class `is-NAME`, and its heading the id `NAME-title`. */
   readonly name: string;
   readonly title: string;
+  /** The package whose work the panel shows, without `@synod/`. */
+  readonly packageName?: string;
   /** Text or a control beside the title. */
   readonly note?: ComponentChildren;
 }
 
 /** A section with a heading. */
-export function Panel({ name, title, note, children }: RenderableProps<PanelProperties>) {
+export function Panel({ name, title, packageName, note, children }: RenderableProps<PanelProperties>) {
   return (
     <section class={`panel is-${name}`} aria-labelledby={`${name}-title`}>
       <div class="panel-head">
         <h2 id={`${name}-title`}>{title}</h2>
+        {packageName && <PackageName name={packageName} />}
         {note && <span class="panel-note">{note}</span>}
       </div>
       {children}

@@ -49,14 +49,22 @@ export function Checkbox({
 interface SelectProperties<Value> extends FieldProperties<Value> {
   readonly options: readonly Value[];
   readonly textOf?: (option: Value) => string;
+  readonly disabled?: boolean;
 }
 
 /** A choice between values. Its label is for screen readers. */
-export function Select<Value>({ label, state, options, textOf = String }: SelectProperties<Value>) {
+export function Select<Value>({
+  label,
+  state,
+  options,
+  textOf = String,
+  disabled = false,
+}: SelectProperties<Value>) {
   const [value, setValue] = state;
   return (
     <select
       aria-label={label}
+      disabled={disabled}
       value={String(value)}
       onChange={(event) => setValue(options[event.currentTarget.selectedIndex] ?? value)}
     >

@@ -1,5 +1,6 @@
 /**
- * Marks for the roles of nodes and for verdicts. The shapes differ, so that they can be distinguished without colour.
+ * Marks for the roles of nodes, for verdicts and for packages. The shapes differ, so that they can be distinguished
+ * without colour.
  */
 
 import type { Role } from '@synod/core';
@@ -78,6 +79,11 @@ function shapeOf(displayedState: DisplayedState) {
     case 'unknown':
       return <circle class="mark-line is-dashed" cx="16" cy="16" r="9.5" />;
   }
+}
+
+/** Names the package whose work a panel shows. */
+export function PackageName({ name }: { readonly name: string }) {
+  return <code class="package">@synod/{name}</code>;
 }
 
 const circlePath = 'M16 2a14 14 0 1 0 .01 0Z';
