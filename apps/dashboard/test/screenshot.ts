@@ -1,15 +1,17 @@
-// Takes the screenshots for the README, in the light and the dark colour scheme: the demo's cluster under steady traffic whose
-// leader has a slow disk for a while and is then partitioned from the others, while the workers' packets are dropped and corrupted.
+// Takes the screenshots for the README, in the light and the dark colour scheme: the demo with a heavy and a slow worker, whose
+// packets are dropped and corrupted. Then partitions the leader, and takes a screenshot of the recording.
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/processes';
 import type { Page } from 'playwright-core';
 import { launchBrowser } from './browser.js';
-import { dragToSide, inject } from './page-actions.js';
+import { dragToSide } from './page-actions.js';
 
 const program = fileURLToPath(new URL('../../cluster/dist/main.js', import.meta.url));
 const phaseMs = 12_000;
+/** Narrow for a desktop, so that the picture stays readable when it is scaled down. */
+const width = 1200;
 const bytesMax = 300_000;
 
 /**
@@ -24,17 +26,22 @@ export async function takeScreenshots(folder: string): Promise<void> {
     throw error;
   });
   try {
-    const page = await browser.newPage({ viewport: { width: 1440, height: 1240 }, deviceScaleFactor: 1 });
+    const page = await browser.newPage({ viewport: { width, height: 900 }, deviceScaleFactor: 1 });
     await page.goto(url);
     await page.getByText('3 of 3 nodes up').waitFor();
     await page.getByLabel('steady traffic').check();
-    await injectFaults(page);
+    await disturbWorkers(page);
     await page.evaluate(() => (document.activeElement as HTMLElement | null)?.blur());
     await page.evaluate(() => scrollTo(0, 0));
     fs.mkdirSync(folder, { recursive: true });
+    const workers = await page
+      .locator('.is-workers')
+      .evaluate((panel) => panel.getBoundingClientRect().bottom);
+    await page.setViewportSize({ width, height: Math.ceil(workers) + 10 });
     await saveScreenshot(page, path.join(folder, 'dashboard.png'));
     await page.emulateMedia({ colorScheme: 'dark' });
     await saveScreenshot(page, path.join(folder, 'dashboard-dark.png'));
+    await partitionLeader(page);
     await page.emulateMedia({ colorScheme: 'light' });
     await page.setViewportSize({ width: 1440, height: 862 });
     await page.getByRole('link', { name: 'Recordings' }).click();
@@ -55,20 +62,22 @@ async function startDemo(): Promise<string> {
   return `${(await demo.printed(/dashboard\s+(http:\/\/[\w.:]+)/))[1]}/`;
 }
 
-async function injectFaults(page: Page): Promise<void> {
-  await page.waitForTimeout(2 * phaseMs);
-  const leader = (await page.locator('[data-state="leader"]').getAttribute('data-node')) ?? '';
-  await inject(page, 'Slow disk', [leader], 30);
-  await page.waitForTimeout(phaseMs);
-  await page.getByRole('button', { name: 'Heal all' }).click();
-  await page.waitForTimeout(phaseMs);
+async function disturbWorkers(page: Page): Promise<void> {
+  await page.getByLabel('Weight of w1').selectOption('2');
+  await page.getByLabel('Slowness of w3').selectOption('300 ms');
   for (const name of ['Drop packets', 'Corrupt packets']) await page.getByRole('button', { name }).click();
+  await page.mouse.move(0, 0);
+  await page.waitForTimeout(2 * phaseMs);
+}
+
+async function partitionLeader(page: Page): Promise<void> {
+  const leader = (await page.locator('[data-state="leader"]').getAttribute('data-node')) ?? '';
   await dragToSide(page, leader);
   await page.waitForTimeout(phaseMs);
 }
 
 async function saveScreenshot(page: Page, file: string): Promise<void> {
-  // The chart is redrawn once per second.
+  // Lets the page adapt to a new size or colour scheme.
   await page.waitForTimeout(1100);
   const bytes = await page.screenshot({ path: file, animations: 'disabled' });
   if (bytes.length > bytesMax)
