@@ -3,7 +3,7 @@
  * from its own term. No node applies an entry that is not durable on its own disk.
  */
 import { type Entry, InvariantViolation, type LogIndex } from '@synod/core';
-import { isApplying, refuseReplacedBefore, resolveReplaced } from '@synod/core/engine-parts';
+import { isApplying, refuseSuperseded, resolveReplaced } from '@synod/core/engine-parts';
 import { entryBytes } from './log.js';
 import { type RaftState, report, stopCampaigningIfRemoved } from './state.js';
 
@@ -53,6 +53,19 @@ export function emitCommitted(state: RaftState): void {
   state.emittedIndex = through;
   const last = state.replaced.size === 0 ? undefined : entries.at(-1);
   if (last !== undefined) refuseReplacedBefore(state, last);
+}
+
+/**
+ * Refuses the replaced proposals of terms before that of a committed entry. Terms never decrease along the log, so
+ * these proposals cannot be committed at their later indexes.
+ */
+function refuseReplacedBefore(state: RaftState, committed: Entry): void {
+  for (const [index, { term, proposal }] of state.replaced) {
+    if (term >= committed.term) continue;
+    state.replaced.delete(index);
+    const reason = `another leader's entry of term ${committed.term} was committed at index ${committed.index}, before this one`;
+    refuseSuperseded(state, proposal, reason);
+  }
 }
 
 /** Remembers which of the truncated entries were proposed by this node. */

@@ -65,30 +65,19 @@ export function resolveReplaced(state: EngineState, entry: Entry, noun: 'term' |
   if (replaced === undefined) return entry;
   state.replaced.delete(entry.index);
   if (replaced.term === entry.term) return { ...entry, proposal: replaced.proposal };
-  state.outbox.refuse({
-    subject: { type: 'proposal', proposal: replaced.proposal },
-    code: 'SUPERSEDED',
-    effect: 'none',
-    reason: `another leader's entry of ${noun} ${entry.term} was committed at index ${entry.index} in its place`,
-  });
+  const reason = `another leader's entry of ${noun} ${entry.term} was committed at index ${entry.index} in its place`;
+  refuseSuperseded(state, replaced.proposal, reason);
   return entry;
 }
 
-/**
- * Refuses the replaced proposals of terms before that of a committed entry. For Raft only: terms never decrease along
- * its log, so these proposals cannot be committed at their later indexes.
- */
-export function refuseReplacedBefore(state: EngineState, committed: Entry): void {
-  for (const [index, { term, proposal }] of state.replaced) {
-    if (term >= committed.term) continue;
-    state.replaced.delete(index);
-    state.outbox.refuse({
-      subject: { type: 'proposal', proposal },
-      code: 'SUPERSEDED',
-      effect: 'none',
-      reason: `another leader's entry of term ${committed.term} was committed at index ${committed.index}, before this one`,
-    });
-  }
+/** Refuses a proposal whose entry was replaced and can no longer be committed. */
+export function refuseSuperseded(state: EngineState, proposal: ProposalId, reason: string): void {
+  state.outbox.refuse({
+    subject: { type: 'proposal', proposal },
+    code: 'SUPERSEDED',
+    effect: 'none',
+    reason,
+  });
 }
 
 /** Reports an unknown outcome for replaced proposals that a snapshot covers: their indexes are never applied here. */
