@@ -222,8 +222,12 @@ export function checkSender(node: ClusterNode<unknown>, sender: RequestSender): 
 }
 
 /**
- * Returns whether an empty node with this id could begin a second history, even if nobody remembers its old disk. The only
- * voter admits itself. Removed founders take the founders for the voters until they have a log, and elect each other.
+ * Returns whether an empty node with this id could begin a second history, even if nobody remembers its old disk.
+ * There are two cases:
+ *
+ * - It is the only voter, so it would admit itself.
+ * - It is a founder that was removed. A node without a log assumes that the founders are the voters, so several such
+ *   nodes could elect one of them.
  */
 function couldLeadWithoutLog(id: NodeId, { founders, members }: MemberList): boolean {
   const voters = members.filter(({ role }) => role === 'voter');
