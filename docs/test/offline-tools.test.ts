@@ -47,7 +47,7 @@ async function createNode(): Promise<void> {
 }
 
 function writeOf(entry: Entry, hardState: Bytes): DurableWrite {
-  return { receipt: { sequence: 1, last: undefined }, entries: [entry], hardState };
+  return { receipt: { sequence: 1 }, entries: [entry], hardState };
 }
 
 /** Runs a command and returns the text that a terminal would show. */

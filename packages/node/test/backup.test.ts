@@ -39,7 +39,7 @@ async function survivor(engine: EngineKind, indexes: readonly number[]): Promise
   await storage.incarnations.admit({ id: 'n1', founders: ['n1', 'n2', 'n3'], clusterId: 'c' });
   const entries = indexes.map((index): Entry => ({ index, term: 1025, kind: 'command', data: add(index) }));
   await storage.save({
-    receipt: { sequence: 1, last: undefined },
+    receipt: { sequence: 1 },
     entries,
     identity: { engine, promisedMs: 0 },
   });
@@ -193,7 +193,7 @@ describe.each(['raft', 'paxos'] as const)('a recovery of a damaged disk on %s', 
     const directory = await survivor(engine, [1, 2]);
     const storage = await openWalDirectory(directory);
     await storage.save({
-      receipt: { sequence: 1, last: undefined },
+      receipt: { sequence: 1 },
       entries: [{ index: 3, term: 1025, kind: 'command', data: add(3) }],
     });
     await storage.close();

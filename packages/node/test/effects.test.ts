@@ -31,9 +31,7 @@ describe('order of effects', () => {
     expect(engine.inputsOf('saved')).toEqual([]);
     await saves.release();
     expect(transport.notes()).toEqual(['append', 'vote']);
-    expect(engine.inputsOf('saved')).toEqual([
-      { type: 'saved', receipt: { sequence: 1, last: { index: 1, term: 1 } } },
-    ]);
+    expect(engine.inputsOf('saved')).toEqual([{ type: 'saved', receipt: { sequence: 1 } }]);
   });
 
   it('takes no effects while savesInFlightMax saves are pending, and continues when one is durable', async () => {

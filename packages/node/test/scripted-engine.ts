@@ -101,11 +101,7 @@ export class ScriptedEngine implements ConsensusEngine<Note> {
   /** Returns the next write of this engine. */
   write(...entries: readonly Entry[]): DurableWrite {
     this.#sequence++;
-    const last = entries.at(-1);
-    return {
-      receipt: { sequence: this.#sequence, last: last && { index: last.index, term: last.term } },
-      entries,
-    };
+    return { receipt: { sequence: this.#sequence }, entries };
   }
 
   takeEffects(): Effects<Note> | undefined {
@@ -154,6 +150,8 @@ export function actAlone(engine: ScriptedEngine): void {
   let lastIndex = 0;
   let durableIndex = 0;
   const waiting: Entry[] = [];
+  /** The last index of each write, by its sequence number. */
+  const lastIndexes = new Map<number, number>();
   engine.onStep = (input) => {
     if (input.type === 'propose') {
       const entries = input.commands.map(({ proposal, data }): Entry => {
@@ -161,9 +159,11 @@ export function actAlone(engine: ScriptedEngine): void {
         return { index: lastIndex, term: 1, kind: 'command', data: data as Bytes, proposal };
       });
       waiting.push(...entries);
-      engine.emit({ save: engine.write(...entries) });
-    } else if (input.type === 'saved' && input.receipt.last !== undefined) {
-      durableIndex = input.receipt.last.index;
+      const save = engine.write(...entries);
+      lastIndexes.set(save.receipt.sequence, lastIndex);
+      engine.emit({ save });
+    } else if (input.type === 'saved') {
+      durableIndex = lastIndexes.get(input.receipt.sequence) ?? durableIndex;
       const count = waiting.filter(({ index }) => index <= durableIndex).length;
       engine.emit({ committed: waiting.splice(0, count) });
     } else if (input.type === 'read') {

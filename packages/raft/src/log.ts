@@ -249,9 +249,7 @@ export class RaftLog {
    */
   takeUnsaved(hardState?: Bytes, through = this.lastIndex): DurableWrite {
     const entries = this.#unsavedEntries(through);
-    const lastEntry = entries[entries.length - 1];
-    const last = lastEntry === undefined ? undefined : { index: lastEntry.index, term: lastEntry.term };
-    const receipt: SaveReceipt = { sequence: ++this.#saveSequence, last };
+    const receipt: SaveReceipt = { sequence: ++this.#saveSequence };
     // A plain literal, because spreading optional fields would cost microseconds per save.
     const unsaved = {
       receipt,
@@ -260,7 +258,7 @@ export class RaftLog {
       entries,
       hardState,
     };
-    this.#savesUnderWay.push(receipt.sequence, last?.index ?? 0);
+    this.#savesUnderWay.push(receipt.sequence, entries[entries.length - 1]?.index ?? 0);
     this.#unsavedFrom = through + 1;
     if (through === this.lastIndex) this.#unsavedBytes = 0;
     this.#truncateFrom = undefined;

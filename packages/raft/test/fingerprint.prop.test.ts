@@ -2,6 +2,7 @@
 import {
   type ConsensusEngine,
   createMembership,
+  type DurableWrite,
   type EngineInput,
   isSynodError,
   logStart,
@@ -108,10 +109,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 /** One engine with its pending receipts. Its results identify receipts by their position in the queue. */
 class Driven {
   readonly engine: ConsensusEngine<RaftMessage>;
-  readonly #receipts: {
-    readonly sequence: number;
-    readonly last: { readonly index: number; readonly term: number } | undefined;
-  }[] = [];
+  readonly #saves: DurableWrite[] = [];
 
   constructor() {
     this.engine = createRaftEngine({
@@ -134,20 +132,21 @@ class Driven {
 
   #give(given: Step): unknown {
     if (given.type === 'receipt') {
-      const receipt = this.#receipts.shift();
+      const receipt = this.#saves.shift()?.receipt;
       if (receipt !== undefined) this.engine.step({ type: 'saved', receipt });
       return undefined;
     }
     if (given.type !== 'takeEffects') return this.engine.step(given);
     const effects = this.engine.takeEffects();
     if (effects?.save === undefined) return effects;
-    this.#receipts.push(effects.save.receipt);
-    return { ...effects, save: { ...effects.save, receipt: { last: effects.save.receipt.last } } };
+    this.#saves.push(effects.save);
+    return { ...effects, save: { ...effects.save, receipt: undefined } };
   }
 
   /** State of the caller: fingerprints do not cover receipts that were not returned yet. */
   get pending(): string {
-    return JSON.stringify(this.#receipts.map(({ last }) => last ?? null));
+    const lastEntries = this.#saves.map(({ entries }) => entries.at(-1));
+    return JSON.stringify(lastEntries.map((entry) => [entry?.index, entry?.term]));
   }
 }
 

@@ -11,7 +11,7 @@
  * const storage = await openWalDirectory('data/n1');
  * const { entries, hardState, snapshot } = storage.recover();
  * await storage.save({
- *   receipt: { sequence: 1, last: { index: 1, term: 1 } },
+ *   receipt: { sequence: 1 },
  *   entries: [{ index: 1, term: 1, kind: 'command', data: Uint8Array.of(42) }],
  * }); // durable once the promise resolves
  * await storage.close();

@@ -48,7 +48,7 @@ const recoveringMark = 'recovering';
  * ```ts
  * const storage = await openWal({ fileSystem: nodeFileSystem('data'), incarnation });
  * const { entries, hardState } = storage.recover();
- * await storage.save({ receipt: { sequence: 1, last: undefined }, entries: [], hardState: Uint8Array.of(1) });
+ * await storage.save({ receipt: { sequence: 1 }, entries: [], hardState: Uint8Array.of(1) });
  * await storage.close();
  * ```
  */

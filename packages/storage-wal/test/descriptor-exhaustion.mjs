@@ -13,7 +13,7 @@ const storage = await openWalDirectory(directory, {
 });
 
 function save(index) {
-  const receipt = { sequence: index, last: { index, term: 1 } };
+  const receipt = { sequence: index };
   const entry = { index, term: 1, kind: 'command', data: new Uint8Array(3000) };
   return storage.save({ receipt, entries: [entry] });
 }

@@ -118,7 +118,7 @@ export class StepSource {
       index += random.chance(0.9) ? 1 : 2;
     }
     const write: DurableWrite = {
-      receipt: { sequence: ++this.#sequence, last: undefined },
+      receipt: { sequence: ++this.#sequence },
       entries,
       ...(discardThrough === undefined ? {} : { discardThrough }),
       ...(truncateFrom === undefined ? {} : { truncateFrom }),

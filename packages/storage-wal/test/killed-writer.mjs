@@ -31,13 +31,13 @@ async function shorten(storage, through) {
   const writer = await storage.beginSnapshot(meta);
   await writer.write(dataOf(through));
   await writer.commit();
-  const receipt = { sequence: 1, last: undefined };
+  const receipt = { sequence: 1 };
   await storage.save({ receipt, entries: [], discardThrough: { index: through, term: 1 } });
 }
 
 async function write(storage, from) {
   for (let index = from; ; index++) {
-    const receipt = { sequence: index, last: { index, term: 1 } };
+    const receipt = { sequence: index };
     const entry = { index, term: 1, kind: 'command', data: dataOf(index) };
     await storage.save({ receipt, entries: [entry], hardState: Uint8Array.of(index % 256) });
     print(`${index}`);

@@ -10,7 +10,7 @@ it('keeps the process alive until a save is durable, but no longer, and runs no 
     const storage = await openWalDirectory(${JSON.stringify(await temporaryDirectory('alive'))});
     const entries = [{ index: 1, term: 1, kind: 'command', data: new Uint8Array(1) }];
     storage
-      .save({ receipt: { sequence: 1, last: { index: 1, term: 1 } }, entries })
+      .save({ receipt: { sequence: 1 }, entries })
       .then(() => console.log('saved on', storage.lastSyncMs ? 'the thread' : 'the pool'));`;
   const preload = `data:text/javascript,${encodeURIComponent(`
     import { writeSync } from 'node:fs';

@@ -32,7 +32,7 @@ export function entryOf(index: number, term = 1, length = 8): Entry {
 }
 
 export function writeOf(entries: readonly Entry[], rest: Partial<DurableWrite> = {}): DurableWrite {
-  return { receipt: { sequence: 1, last: undefined }, entries, ...rest };
+  return { receipt: { sequence: 1 }, entries, ...rest };
 }
 
 export function indexesOf(storage: NodeStorage): readonly number[] {

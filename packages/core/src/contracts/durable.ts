@@ -14,11 +14,6 @@ import type { EngineKind, Epoch, Incarnation, LogIndex, LogPosition, NodeId, Ter
 export interface SaveReceipt {
   /** Number of the write, counted from 1 since the engine was created. */
   readonly sequence: number;
-  /**
-   * Last entry of the write, or `undefined` when it has none. If this entry was overwritten in the meantime, the
-   * receipt does not prove that the new entry at its index is durable (the ABA problem of asynchronous storage).
-   */
-  readonly last: LogPosition | undefined;
 }
 
 /**

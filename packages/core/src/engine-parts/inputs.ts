@@ -145,7 +145,6 @@ function checkCommands(commands: readonly ProposedCommand[]): void {
 
 function checkReceipt(receipt: SaveReceipt): void {
   parseInteger(parseObject(receipt, 'receipt').sequence, 'receipt.sequence', 1);
-  if (receipt.last !== undefined) field.position(receipt.last, 'receipt.last');
 }
 
 /** The members of the target are not checked here: the engine answers invalid ones with a refusal. */

@@ -14,7 +14,7 @@ function entry(index: number, term = 1, ...data: number[]): Entry {
 }
 
 function write(change: Partial<DurableWrite>): DurableWrite {
-  return { receipt: { sequence: 1, last: undefined }, entries: [], ...change };
+  return { receipt: { sequence: 1 }, entries: [], ...change };
 }
 
 function meta(index: number, term = 1): SnapshotMeta {

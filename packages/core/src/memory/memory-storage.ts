@@ -67,7 +67,7 @@ interface Change {
  * @example A restart finds what was durable.
  * ```ts
  * const storage = new MemoryNodeStorage('00000000000000000000000000000001');
- * await storage.save({ receipt: { sequence: 1, last: undefined }, entries: [], hardState: new Uint8Array([7]) });
+ * await storage.save({ receipt: { sequence: 1 }, entries: [], hardState: new Uint8Array([7]) });
  * const afterRestart = storage.reopen();
  * afterRestart.recover().hardState; // Uint8Array [7]
  * ```

@@ -208,7 +208,7 @@ async function storeState(
   const membership = createMembership([...founders].sort());
   await storeSnapshot(log, { index: origin.index, term: termFor(engine, origin), membership }, machine);
   await log.save({
-    receipt: { sequence: 2, last: undefined },
+    receipt: { sequence: 2 },
     entries: [],
     identity: { engine, promisedMs: 0 },
   });
@@ -224,7 +224,7 @@ export async function storeSnapshot(
   for (const chunk of machine.snapshot()) await writer.write(chunk);
   await writer.commit();
   const discardThrough = { index: meta.index, term: meta.term };
-  await log.save({ receipt: { sequence: 1, last: undefined }, discardThrough, entries: [] });
+  await log.save({ receipt: { sequence: 1 }, discardThrough, entries: [] });
 }
 
 /**

@@ -296,12 +296,10 @@ export class Slots {
     this.#unsaved = position === unsaved.length ? [] : unsaved.slice(position);
     const savedThrough = (this.#unsaved[0] ?? Number.POSITIVE_INFINITY) - 1;
     if (this.#votedAgain) this.#takeVotesAgain(sequence);
-    const lastEntry = entries[entries.length - 1];
-    const last = lastEntry === undefined ? undefined : { index: lastEntry.index, term: lastEntry.term };
     const discardThrough = this.#discardThrough;
     this.#votedAgain = this.#votedAgain && this.#unsaved.length > 0;
     this.#discardThrough = undefined;
-    return { receipt: { sequence, last }, discardThrough, entries, savedThrough };
+    return { receipt: { sequence }, discardThrough, entries, savedThrough };
   }
 
   /**

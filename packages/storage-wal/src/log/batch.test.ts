@@ -135,7 +135,7 @@ describe('a record', () => {
   });
 
   it('contains no proposal number and no receipt', () => {
-    const write: DurableWrite = { ...everyField, receipt: { sequence: 4, last: undefined } };
+    const write: DurableWrite = { ...everyField, receipt: { sequence: 4 } };
     const marked = { ...write, entries: write.entries.map((entry) => ({ ...entry, proposal: 99 })) };
     const plain = new ByteWriter();
     const withProposal = new ByteWriter();

@@ -54,9 +54,7 @@ export function bytesOf(number: number, length: number): Bytes {
 
 /** Returns a write with these entries and other fields. */
 export function writeOf(entries: readonly Entry[], rest: Partial<DurableWrite> = {}): DurableWrite {
-  const last = entries.at(-1);
-  const receipt = { sequence: 1, last: last && { index: last.index, term: last.term } };
-  return { receipt, entries, ...rest };
+  return { receipt: { sequence: 1 }, entries, ...rest };
 }
 
 /** Returns the metadata of a snapshot of a three-node group. */
