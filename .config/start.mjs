@@ -1,6 +1,6 @@
-// `npm run demo`, `sim`, `bench`, `histories` and `lab`: finds the workspace whose package.json has a script of this name
-// in the form `node FILE ...`, builds it, and runs the file in the same process. So Ctrl-C reaches the program directly,
-// without a shell or npm in between.
+// `npm run demo`, `sim`, `bench`, `histories`, `lab` and `docs`: finds the workspace whose package.json has a script of this
+// name in the form `node FILE ...`, builds it, and runs the file in the same process. So Ctrl-C reaches the program
+// directly, without a shell or npm in between.
 import * as path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { pnpm, root, say, setup, workspaces } from './pm.mjs';
@@ -17,7 +17,9 @@ async function main(args) {
   await setup();
   say(`building ${owner.name}`);
   const quietly = ['--output-logs=errors-only', '--log-prefix=none', '--log-order=grouped'];
-  const code = await pnpm(['exec', 'turbo', 'run', 'build', `--filter=${owner.name}`, ...quietly]);
+  // The site takes a minute to build, so it shows its progress.
+  const task = name === 'docs' ? ['site', '--output-logs=new-only'] : ['build', ...quietly];
+  const code = await pnpm(['exec', 'turbo', 'run', ...task, `--filter=${owner.name}`]);
   if (code !== 0) process.exit(code);
   const [file, ...own] = owner.manifest.scripts[name].split(/\s+/).slice(1);
   const program = path.join(root, owner.directory, file);

@@ -15,7 +15,7 @@ const checks = {
   tidy: '@synod/tools#check:tidy',
   simulation: '@synod/tools#check:simulation',
   release: '@synod/tools#check:release',
-  docs: '@synod/docs#docs',
+  docs: '@synod/docs#check:docs',
 };
 /** The projects of vitest.config.ts in each group of tests. */
 const groups = {

@@ -1,9 +1,10 @@
 // Checks the built site: every link within it has a target, headings included, typical searches find the right guide,
-// and all files together stay small enough to host and to clone. VitePress itself refuses links to missing pages, but not
-// to missing headings.
+// the name of a main export finds its page, and all files together stay small enough to host and to clone. VitePress itself
+// refuses links to missing pages, but not to missing headings.
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { readSearchEntries } from './.vitepress/reference.js';
 import { firstHits } from './search-site.js';
 
 const site = fileURLToPath(new URL('.vitepress/dist', import.meta.url));
@@ -16,7 +17,7 @@ const searches = {
   'next.js': '/guide/frameworks',
   migration: '/guide/etcd-command',
   'graceful shutdown': '/guide/graceful-shutdown',
-  withLock: '/api/interfaces/@synod/etcd-client/Client',
+  withLock: '/api/etcd-client/interfaces/Client',
   'leader election': '/guide/leader-election',
   'distributed lock': '/guide/locks',
   'fencing token': '/guide/locks',
@@ -60,16 +61,22 @@ console.log(`site: ${pages.size} pages, ${megabytes} MiB, ${problems.length} pro
 process.exitCode = problems.length > 0 ? 1 : 0;
 
 function urlOf(file) {
-  const url = `/${path.relative(site, file).split(path.sep).join('/')}`;
-  return url.replace(/(index)?\.html$/, '');
+  return withoutExtension(`/${path.relative(site, file).split(path.sep).join('/')}`);
+}
+
+function withoutExtension(url) {
+  return url.replace(/((?<=\/)index)?\.html$/, '');
 }
 
 function readPage(file) {
   const html = readFileSync(file, 'utf8');
-  const content = html.slice(html.indexOf('<main'), html.lastIndexOf('</main>'));
+  // A page of the API reference has no element `main`.
+  const content = /<main.*<\/main>/s.exec(html)?.[0] ?? html.slice(html.indexOf('<body'));
   return {
     ids: new Set([...content.matchAll(/ id="([^"]+)"/g)].map(([, id]) => decoded(id))),
-    links: [...new Set([...content.matchAll(/ href="([^"]+)"/g)].map(([, link]) => decoded(link)))],
+    links: [
+      ...new Set([...content.matchAll(/<a (?:[^>]* )?href="([^"]+)"/g)].map(([, link]) => decoded(link))),
+    ],
   };
 }
 
@@ -77,14 +84,17 @@ function brokenLink(from, link) {
   const url = new URL(link, `http://site${from}`);
   if (url.host !== 'site') return [];
   const target = decodeURI(url.pathname);
-  const page = pages.get(target);
+  const page = pages.get(withoutExtension(target));
   if (page === undefined) return files.includes(path.join(site, target)) ? [] : [`${from}: no page ${link}`];
   const anchor = decodeURIComponent(url.hash.slice(1));
   return anchor === '' || page.ids.has(anchor) ? [] : [`${from}: no heading ${link}`];
 }
 
 function failedSearches() {
-  return Object.entries(searches).flatMap(([query, page]) => {
+  const mainExports = readSearchEntries()
+    .filter(({ isMain }) => isMain)
+    .map(({ title, url }) => [title, `/api/${url}`]);
+  return [...Object.entries(searches), ...mainExports].flatMap(([query, page]) => {
     const hits = firstHits(query);
     if (hits.some((hit) => hit.split('#')[0] === page)) return [];
     return [`the search for "${query}" must find ${page}, but its first hits are ${hits.join(', ')}`];

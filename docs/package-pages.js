@@ -44,10 +44,9 @@ function siteUrl(name, target) {
   return page && `/packages/${page[0]}`;
 }
 
-/** Packages with several entry points have a directory of API pages, the others a single page. */
+/** Returns the page of the API reference that lists the exports of a package. */
 export function apiUrl(name) {
-  const page = `/api/${packageName(name)}`;
-  return existsSync(path.join(root, 'docs', page)) ? `${page}/` : page;
+  return `/api/${name}/`;
 }
 
 /** The package that combines the others has no scope. */

@@ -103,7 +103,7 @@ jobs:
           node-version: "22"
       - id: pages
         uses: actions/configure-pages@v5
-      - run: npm run docs
+      - run: npm test -- docs
       - name: Build the pages again for the path under which they are served
         env:
           BASE: ${{ steps.pages.outputs.base_path }}/

@@ -1,18 +1,12 @@
-import { readFileSync } from 'node:fs';
 import { defineConfig } from 'vitepress';
 // biome-ignore lint/correctness/useImportExtensions: the file has this extension
 import { anchorOf } from '../../.config/markdown.mjs';
+import { dark, light, logo } from '../brand.js';
 import { writePackagePages } from '../package-pages.js';
 import { translateLinks } from './links.js';
+import { copyReference, referenceInSearch } from './reference.js';
 import { search } from './search.js';
-import { apiSidebar, page, sidebar } from './sidebar.js';
-
-// The site takes its logo and its colour from the dashboard.
-const dashboardFile = (name: string) =>
-  readFileSync(new URL(`../../apps/dashboard/${name}`, import.meta.url), 'utf8');
-const logo = `data:image/svg+xml;base64,${btoa(dashboardFile('public/synod.svg'))}`;
-const [light, dark] = dashboardFile('src/styles/theme.css').match(/(?<=--leader: )#\w+/g) ?? [];
-if (dark === undefined) throw new Error("the dashboard's theme.css must set --leader for light and for dark");
+import { page, sidebar } from './sidebar.js';
 
 const styles = `
 html:root {
@@ -37,6 +31,9 @@ export default defineConfig({
   metaChunk: true,
   // The list of guides, which is the sidebar here, and the text that TypeDoc puts into the index of the API reference.
   srcExclude: ['guide/README.md', 'api-index.md'],
+  // check-site.mjs follows the links to the API reference, whose pages VitePress does not know.
+  ignoreDeadLinks: [/^\/api\//],
+  buildEnd: copyReference,
   head: [
     ['link', { rel: 'icon', href: logo }],
     ['style', {}, styles],
@@ -59,6 +56,7 @@ export default defineConfig({
     },
   },
   vite: {
+    plugins: [referenceInSearch()],
     // The playground is compiled from the sources of the packages.
     resolve: { conditions: ['@synod/source'] },
     // The search index is a single file, which a browser loads with the first search.
@@ -74,6 +72,6 @@ export default defineConfig({
       page('Playground', '/playground'),
       page('API', '/api/'),
     ],
-    sidebar: { '/api/': apiSidebar, '/': sidebar },
+    sidebar,
   },
 });

@@ -16,7 +16,6 @@ const pagesOfDirectories = new Map([
 export function translateLinks(markdown) {
   markdown.core.ruler.push('translate-links', ({ tokens, env }) => {
     const page = `docs/${env.relativePath}`;
-    if (page.startsWith('docs/api/')) return;
     for (const token of tokens) translateTokens(page, token.children ?? [token]);
   });
 }

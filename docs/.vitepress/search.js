@@ -10,6 +10,7 @@ export const search = {
       tokenize: (text) => text.split(/[^\p{L}\p{N}_]+/u),
       // Drops the words of a question, and makes one term of "migrate", "migrating" and "migrations".
       processTerm: (word) => {
+        if (word.startsWith('=')) return word;
         const term = word.toLowerCase();
         if (
           /^(an?|and|are|can|do|does|for|how|i|in|is|it|my|of|on|or|the|to|what|when|with|your?)$/.test(term)
@@ -22,13 +23,16 @@ export const search = {
       },
     },
     searchOptions: {
+      // The whole query after "=" is a term too. It matches only the export of exactly this name (see reference.js).
+      tokenize: (text) => [`=${text.trim()}`, ...text.split(/[^\p{L}\p{N}_]+/u)],
       // In a short word, one other letter makes another word: "lock" and "clock".
-      fuzzy: (term) => (term.length > 5 ? 0.2 : false),
-      prefix: (_term, at, terms) => at === terms.length - 1,
+      fuzzy: (term) => (term.length > 5 && !term.startsWith('=') ? 0.2 : false),
+      prefix: (_term, at, terms) => at > 0 && at === terms.length - 1,
       boost: { title: 4, text: 2, titles: 1 },
       weights: { fuzzy: 0.15, prefix: 0.375 },
-      boostDocument: (id, _term, { title, titles }) => {
+      boostDocument: (id, term, { title, titles }) => {
         // The API reference comes last, unless the query is a name such as `openNode`.
+        if (term.startsWith('=')) return 5;
         if (id.includes('/api/')) return /[a-z][A-Z]/.test(title) ? 0.7 : 0.2;
         // Overviews and pages for contributors mention many subjects in passing.
         if (/\/(guide\/(decisions|how-synod-is-tested|where-to-change-what))?#/.test(id)) return 0.5;
@@ -41,18 +45,6 @@ export const search = {
 
 /** Returns the HTML of a page for the index. */
 function render(source, env, markdown) {
-  if (env.relativePath.startsWith('api/')) return renderReference(source);
   const words = searchWords[/^guide\/(.*)\.md$/.exec(env.relativePath)?.[1]] ?? '';
   return markdown.render(source, env).replace('</h1>', `</h1>${` ${words} `.repeat(4)}`);
-}
-
-/** Makes a section of each export and method, without the cost of parsing the Markdown a second time. */
-function renderReference(source) {
-  const heading = (_, { length }, title, anchor) =>
-    `<h${length}>${title}<a href="#${anchor}"></a></h${length}>`;
-  return source
-    .replace(/\]\([^)]*\)|<a id.*?<\/a>|\\/g, '')
-    .replace(/[<>]/g, ' ')
-    .replace(/^# .*/m, '$& {#}')
-    .replace(/^(#{1,6}) (.*) \{#(.*)\}$/gm, heading);
 }

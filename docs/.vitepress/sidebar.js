@@ -44,11 +44,3 @@ function otherPackages() {
     .filter(([, directory]) => !list.includes(`/${directory}/README.md`))
     .map(([name]) => page(packageName(name), `/packages/${name}`));
 }
-
-/** The sidebar of the API reference. The program `synod` has none. */
-export const apiSidebar = [
-  page('API reference', '/api/'),
-  ...[...packageDirectories.keys()]
-    .filter((name) => name !== 'cluster')
-    .map((name) => page(packageName(name), apiUrl(name))),
-];

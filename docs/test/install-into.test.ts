@@ -1,0 +1,45 @@
+/** Installs packages from this clone into a new project, as the README says, and without a registry. */
+import { execFile } from 'node:child_process';
+import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { afterEach, expect, it } from 'vitest';
+
+const run = promisify(execFile);
+const script = fileURLToPath(new URL('../../.config/install-into.mjs', import.meta.url));
+// A build would replace files that other tests are using.
+const installInto = (...args: string[]) => run(process.execPath, [script, '--no-build', ...args]);
+
+afterEach(cleanUp);
+
+it('installs only what is needed, in two runs, and a copy of the project can install it again', async () => {
+  const directory = await temporaryDirectory('install');
+  const project = join(directory, 'my app');
+  await installInto(project, 'raft');
+  await installInto(project, '--save-dev', '@synod/paxos');
+  const manifest = JSON.parse(await readFile(join(project, 'package.json'), 'utf8'));
+  expect(Object.keys(manifest.dependencies)).toEqual(['@synod/core', '@synod/raft']);
+  expect(Object.keys(manifest.devDependencies)).toEqual(['@synod/paxos']);
+  expect(await readdir(join(project, 'vendor/synod'))).toHaveLength(3);
+
+  const copy = join(directory, 'copy');
+  await cp(project, copy, { recursive: true, filter: (file) => !file.endsWith('node_modules') });
+  await rm(project, { recursive: true });
+  await run('npm install --offline --cache=cache --no-audit', { cwd: copy, shell: true });
+  const program = `import { createRaftEngine } from '@synod/raft';
+    import { createMultiPaxosEngine } from '@synod/paxos';
+    console.log(createRaftEngine.name, createMultiPaxosEngine.name);`;
+  await writeFile(join(copy, 'main.js'), program);
+  const { stdout } = await run(process.execPath, ['main.js'], { cwd: copy });
+  expect(stdout).toBe('createRaftEngine createMultiPaxosEngine\n');
+});
+
+it('refuses an unknown package, and lists the known ones', async () => {
+  const project = await temporaryDirectory('install');
+  await expect(installInto(project, 'rafts')).rejects.toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/no package called rafts[\s\S]*paxos, raft/),
+  });
+});
