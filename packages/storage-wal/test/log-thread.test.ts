@@ -179,6 +179,7 @@ it('never writes through a closed file, whose descriptor another file may have',
   await expect(first.write([Uint8Array.of(1)], 0)).rejects.toMatchObject({ code: 'EBADF' });
   await first.close();
   expect(await second.size()).toBe(0);
+  await second.close();
 });
 
 it('uses the pool where no thread can be started', async () => {

@@ -296,8 +296,9 @@ describe('the lock of a directory', () => {
   );
 });
 
+// Windows refuses to move or replace what is open.
 describe.each(['its thread', 'the pool'])(
-  'an open storage on %s whose files are changed by another program',
+  ...needs('POSIX', 'an open storage on %s whose files are changed by another program'),
   (place) => {
     beforeEach(() => (place === 'the pool' ? refuseThreads() : undefined));
     const inside = (...names: string[]) => join(directory, 'node', ...names);
