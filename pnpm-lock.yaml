@@ -180,9 +180,15 @@ importers:
       '@sparticuz/chromium':
         specifier: 138.0.2
         version: 138.0.2(bare-buffer@3.7.1)
+      '@synod/balancer':
+        specifier: workspace:*
+        version: link:../../packages/balancer
       '@synod/core':
         specifier: workspace:*
         version: link:../../packages/core
+      '@synod/integrity':
+        specifier: workspace:*
+        version: link:../../packages/integrity
       '@synod/paxos':
         specifier: workspace:*
         version: link:../../packages/paxos

@@ -17,6 +17,11 @@ export function formatRate(perSecond: number): string {
     : formatCount(Math.round(perSecond));
 }
 
+/** Formats a share from 0 to 1 as a whole percentage: `25 %`. */
+export function formatPercent(share: number): string {
+  return `${Math.round(100 * share)} %`;
+}
+
 /** Formats a latency: `0.84 ms`, `12.5 ms`, `312 ms`, `1.25 s`. */
 export function formatLatency(latencyMs: number): string {
   if (latencyMs < 9.995) return `${latencyMs.toFixed(2)} ms`;

@@ -1,19 +1,20 @@
 /**
- * Entry point. Selects the page by the URL fragment. The pages that bundle the consensus engines are loaded when they
+ * Entry point. Selects the page by the URL fragment. The pages that bundle the packages are loaded when they
  * are first opened.
  */
-import './valid-locale.js';
 import { type ComponentChildren, render } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { App } from './cluster/app.js';
 import { PageHeader } from './components/page-header.js';
+import { partOf } from './playground/parts.js';
 
 const loaders = {
   recordings: () => import('./recordings/recordings.js').then(({ Recordings }) => <Recordings />),
   playground: () => import('./playground/playground.js').then(({ Playground }) => <Playground />),
 };
 
-const pageOfAddress = () => location.hash.slice(1).split('?')[0];
+const pageOfAddress = () =>
+  partOf(location.hash) === undefined ? location.hash.slice(1).split('?')[0] : 'playground';
 
 /** The root component. */
 function Pages() {

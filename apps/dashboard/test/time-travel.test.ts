@@ -1,7 +1,7 @@
-// Tests the playground and the recordings page in Chromium. SYNOD_LONG adds Multi-Paxos, all lessons and a long recording.
+// Tests the viewer in Chromium, in the playground and with recordings. SYNOD_LONG adds Multi-Paxos, all lessons and a long recording.
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { lessons } from '../src/playground/lessons.js';
+import { lessons } from '../src/playground/consensus/lessons.js';
 import type { RecordingFile } from '../src/recordings/load-recording.js';
 import { accessibilityProblems } from './accessibility.js';
 import { launchBrowser } from './browser.js';

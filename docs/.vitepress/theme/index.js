@@ -1,10 +1,14 @@
-// VitePress's default theme, which leaves the pages of the API reference to the browser: they are plain HTML files.
+// VitePress's default theme, with a layout for the playground. It leaves the pages of the API reference to the browser:
+// they are plain HTML files.
 import { withBase } from 'vitepress';
 import DefaultTheme from 'vitepress/theme';
+// biome-ignore lint/correctness/useImportExtensions: the file is a Vue component.
+import PlaygroundLayout from './playground-layout.vue';
 
 export default {
   extends: DefaultTheme,
-  enhanceApp({ router }) {
+  enhanceApp({ app, router }) {
+    app.component('PlaygroundLayout', PlaygroundLayout);
     router.onBeforeRouteChange = (to) => {
       // A missing page of the reference starts VitePress at that address, and must not load it again.
       if (!to.startsWith(withBase('/api/')) || router.route.component === null) return true;

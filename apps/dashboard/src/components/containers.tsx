@@ -61,6 +61,20 @@ export function Table<Row>({ rows, columns, keyOf }: TableProperties<Row>) {
   );
 }
 
+/** A row of figures, each below its name. */
+export function Figures({ values }: { readonly values: Readonly<Record<string, string>> }) {
+  return (
+    <dl class="figures">
+      {Object.entries(values).map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
 /** Button that shows its children in a dialog. */
 export function DialogButton({ label, title, children }: RenderableProps<{ label: string; title: string }>) {
   const [isOpen, setOpen] = useState(false);

@@ -11,6 +11,7 @@ interface TextFieldProperties extends FieldProperties<string> {
   readonly name?: string;
   readonly placeholder?: string;
   readonly required?: boolean;
+  readonly maxLength?: number;
   /** Why the form must not be submitted with this value; empty if it may. */
   readonly validity?: string;
 }
@@ -74,6 +75,28 @@ export function Select<Value>({
         </option>
       ))}
     </select>
+  );
+}
+
+/** A choice between numbers in ascending order, with its label and its value above it. */
+export function Slider({
+  label,
+  state: [value, setValue],
+  options,
+  textOf = String,
+}: SelectProperties<number>) {
+  return (
+    <label class="setting">
+      {label}
+      <b aria-hidden="true">{textOf(value)}</b>
+      <input
+        type="range"
+        max={options.length - 1}
+        value={options.indexOf(value)}
+        aria-valuetext={textOf(value)}
+        onInput={(event) => setValue(options[event.currentTarget.valueAsNumber] ?? value)}
+      />
+    </label>
   );
 }
 

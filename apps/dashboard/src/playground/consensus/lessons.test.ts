@@ -2,9 +2,9 @@
 import type { EngineKind } from '@synod/core';
 import { invariant } from '@synod/core/toolkit';
 import { describe, expect, it } from 'vitest';
-import { describeEntry } from '../viewer/describe-message.js';
-import { describeStep } from '../viewer/describe-step.js';
-import { logAt, stateAt } from '../viewer/trace.js';
+import { describeEntry } from '../../viewer/describe-message.js';
+import { describeStep } from '../../viewer/describe-step.js';
+import { logAt, stateAt } from '../../viewer/trace.js';
 import { openLink } from './scene.js';
 import { runScript } from './simulation.js';
 

@@ -1,6 +1,6 @@
 /** The script of a playground run. The same script always gives the same trace. */
 import { type EngineKind, InvalidArgumentError, type NodeId } from '@synod/core';
-import { shorten } from '../formatting.js';
+import { shorten } from '../../formatting.js';
 
 const nodeActions = ['write', 'read', 'campaign', 'crash', 'restart', 'pause', 'resume'] as const;
 const linkActions = ['cut', 'heal', 'drop', 'delay'] as const;

@@ -14,9 +14,9 @@ import {
 } from '@synod/core';
 import { invariant } from '@synod/core/toolkit';
 import { type NodeActivity, SteppedCluster, type SteppedNode } from '@synod/testing';
-import { type Message, messageName, protocols, throughCodec } from '../viewer/protocols.js';
-import { StepBuilder } from '../viewer/step-builder.js';
-import { createTrace, type Flight, type Step, type Trace } from '../viewer/trace.js';
+import { type Message, messageName, protocols, throughCodec } from '../../viewer/protocols.js';
+import { StepBuilder } from '../../viewer/step-builder.js';
+import { createTrace, type Flight, type Step, type Trace } from '../../viewer/trace.js';
 import {
   type Action,
   isCutAfter,
@@ -57,6 +57,11 @@ export function runScript(script: Script): Run {
     simulation.act(action);
   }
   return simulation.finish();
+}
+
+/** Returns the time at which a run with these actions ends. */
+export function endMsOf(actions: readonly TimedAction[]): number {
+  return (actions.at(-1)?.atMs ?? 0) + tailMs;
 }
 
 /** A running cluster. */
@@ -121,7 +126,7 @@ export class Simulation {
 
   /** Runs until the effects of the last action are visible, and returns the result. */
   finish(): Run {
-    const endMs = (this.#actions.at(-1)?.atMs ?? 0) + tailMs;
+    const endMs = endMsOf(this.#actions);
     while (this.nowMs < endMs) this.advance();
     for (const flight of this.#flights) this.#lose(flight);
     return {

@@ -4,7 +4,7 @@
  */
 import type { EngineKind, EngineStatus, NodeId } from '@synod/core';
 import { invariant } from '@synod/core/toolkit';
-import type { Step } from '../viewer/trace.js';
+import type { Step } from '../../viewer/trace.js';
 import { parseAction } from './script.js';
 import { type Run, Simulation } from './simulation.js';
 

@@ -1,8 +1,9 @@
 /** The playground's state (a scene), the functions that change it, and its conversion to and from a URL. */
 import { type EngineKind, InvalidArgumentError } from '@synod/core';
 import { parseInteger } from '@synod/core/toolkit';
-import { shorten } from '../formatting.js';
-import { indexAt } from '../viewer/trace.js';
+import { shorten } from '../../formatting.js';
+import { indexAt } from '../../viewer/trace.js';
+import { faultScripts } from './fault-scripts.js';
 import { type Caption, type Lesson, lessons, runLesson } from './lessons.js';
 import { type Action, formatAction, parseAction, type Script, type Setup, scriptLimits } from './script.js';
 import { type Run, runScript } from './simulation.js';
@@ -28,6 +29,13 @@ export function openScript(script: Script): Scene {
 export function openLesson(lesson: Lesson, engine: EngineKind): Scene {
   const run = runLesson(lesson, engine);
   return { lesson, position: run.captions[0]?.step.position ?? 0, ...run };
+}
+
+/** Opens a run at its last step up to a time. */
+export function openAt(run: Run, atUs: number): Scene {
+  const { script, trace, actionSteps } = run;
+  const count = trace.steps.filter((step) => step.atUs <= atUs).length;
+  return { script, trace, actionSteps, position: Math.max(0, count - 1) };
 }
 
 /** Returns the actions up to the current step. */
@@ -61,16 +69,16 @@ export function formatLink({ script, lesson, position }: Scene): string {
     lesson === undefined
       ? `nodes=${script.nodeCount}&seed=${script.seed}&timeouts=${script.hasTimeouts ? 'on' : 'off'}&script=${actions}`
       : `lesson=${lesson.id}`;
-  return `#playground?engine=${script.engine}&${run}&step=${position + 1}`;
+  return `#consensus?engine=${script.engine}&${run}&step=${position + 1}`;
 }
 
 /**
- * Opens the scene of a URL fragment. Missing parameters have defaults.
+ * Opens the scene of a URL fragment. Missing parameters have defaults; without any, it opens the first fault script.
  *
  * @throws InvalidArgumentError if a parameter is invalid.
  */
 export function openLink(fragment: string): Scene {
-  const query = new URLSearchParams(fragment.split('?')[1]);
+  const query = new URLSearchParams(fragment.split('?')[1] ?? faultScripts[0].query);
   const engine = choice(query, 'engine', ['raft', 'paxos']) ?? 'raft';
   const lessonId = choice(
     query,

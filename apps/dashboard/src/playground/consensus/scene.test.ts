@@ -1,6 +1,6 @@
 import { InvalidArgumentError, Random } from '@synod/core';
 import { expect, it } from 'vitest';
-import { describeStep } from '../viewer/describe-step.js';
+import { describeStep } from '../../viewer/describe-step.js';
 import { addAction, formatLink, openLink, removeAction, type Scene } from './scene.js';
 import { parseAction } from './script.js';
 
@@ -32,7 +32,7 @@ it.each(['raft', 'paxos'])('%s: without election timeouts, no node campaigns', (
 });
 
 it('removing an action gives the run without it', () => {
-  expect(linesOf(removeAction(openLink('?script=2000:crash-n1'), 0))).toEqual(linesOf(openLink('')));
+  expect(linesOf(removeAction(openLink('?script=2000:crash-n1'), 0))).toEqual(linesOf(openLink('?script=')));
 });
 
 it.each([

@@ -1,0 +1,308 @@
+/** The part on consensus: runs a cluster and shows it in the viewer. The user can change the run at any step. */
+
+import { describeThrown, parseInteger } from '@synod/core/toolkit';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { Panel } from '../../components/containers.js';
+import { Checkbox, Select } from '../../components/fields.js';
+import { protocols } from '../../viewer/protocols.js';
+import { type Editor, flightsAt, indexAt, type Step, stateAt, stepsAround } from '../../viewer/trace.js';
+import { Viewer } from '../../viewer/viewer.js';
+import { ComparisonPanel } from './comparison-panel.js';
+import { lessons } from './lessons.js';
+import {
+  addAction,
+  formatLink,
+  openLesson,
+  openLink,
+  openScript,
+  pastActions,
+  removeAction,
+  type Scene,
+} from './scene.js';
+import { type Action, formatAction, isCutAfter, type Script, scriptLimits } from './script.js';
+import { isPossible } from './simulation.js';
+
+interface State {
+  readonly scene: Scene;
+  /** Links to the scenes before each change, oldest first. */
+  readonly earlier: readonly string[];
+  /** Why the last change was refused. */
+  readonly problem?: string;
+}
+
+/** The scene and the functions that change it. */
+interface SceneControl extends State {
+  readonly go: (step: Step | undefined) => void;
+  /** Replaces the scene. If `next` throws, the scene stays and `problem` is set. */
+  readonly change: (next: () => Scene) => void;
+  readonly undo: () => void;
+}
+
+// Delay before the URL is updated, because browsers limit how often a page may change its URL.
+const addressDelayMs = 300;
+
+/** The part. */
+export function ConsensusPart() {
+  const control = useScene();
+  const { scene, problem, go, change } = control;
+  const step = scene.trace.steps[scene.position];
+  return (
+    <>
+      <p class="introduction">
+        Raft and Multi-Paxos run the same script of writes and faults. Choose a script or a lesson, or crash a
+        node and cut a link yourself, and compare the two. Play and the arrow keys move through the steps of
+        one engine, and you can change the past.
+      </p>
+      <SetupBar {...control} />
+      {problem !== undefined && (
+        <p class="callout tone-bad" role="alert">
+          {problem}
+        </p>
+      )}
+      {scene.captions === undefined ? (
+        <ComparisonPanel scene={scene} go={go} change={change} />
+      ) : (
+        <Guide {...control} />
+      )}
+      {step && <Viewer trace={scene.trace} step={step} go={go} editor={editorOf(control)} />}
+      <ScriptPanel {...control} />
+    </>
+  );
+}
+
+/** Holds the current scene, and keeps it in sync with the page's URL. */
+function useScene(): SceneControl {
+  const [state, setState] = useState(stateOfAddress);
+  useLayoutEffect(() => {
+    // A fragment without parameters, such as the anchor of a heading, must not discard the user's script.
+    const open = () =>
+      setState((current) => (location.hash.includes('?') ? stateOfAddress() : { ...current }));
+    addEventListener('hashchange', open);
+    return () => removeEventListener('hashchange', open);
+  }, []);
+  useLayoutEffect(() => {
+    const { href } = location;
+    const timer = setTimeout(() => {
+      if (location.href === href && state.problem === undefined)
+        history.replaceState(history.state, '', formatLink(state.scene));
+    }, addressDelayMs);
+    return () => clearTimeout(timer);
+  }, [state]);
+  const { scene, earlier } = state;
+  return {
+    go: (step) => step && setState({ earlier, scene: { ...scene, position: step.position } }),
+    change: (next) => {
+      try {
+        setState({ scene: next(), earlier: [...earlier, formatLink(scene)] });
+      } catch (error) {
+        setState({ scene, earlier, problem: `This change is not possible: ${describeThrown(error)}` });
+      }
+    },
+    undo: () => setState({ scene: openLink(earlier.at(-1) ?? ''), earlier: earlier.slice(0, -1) }),
+    ...state,
+  };
+}
+
+function stateOfAddress(): State {
+  try {
+    return { scene: openLink(location.hash), earlier: [] };
+  } catch (error) {
+    return { scene: openLink(''), earlier: [], problem: `The link is not valid: ${describeThrown(error)}` };
+  }
+}
+
+function Guide({ scene: { captions = [], position }, go }: SceneControl) {
+  const steps = captions.map(({ step }) => step);
+  const { previous, next } = stepsAround(steps, position);
+  // For a step between two captions, show the later caption, because the step leads up to it.
+  const index = Math.min(indexAt(steps, position - 1) + 1, steps.length - 1);
+  return (
+    <section class="callout tone-good is-lesson" aria-label="Lesson">
+      <p aria-live="polite">
+        {steps[index] === next && <i>Next: </i>}
+        {captions[index]?.text}
+      </p>
+      <span class="chip">
+        {index + 1} of {steps.length}
+      </span>
+      <button type="button" aria-disabled={previous === undefined} onClick={() => go(previous)}>
+        Back
+      </button>
+      <button
+        type="button"
+        class={next && 'is-primary'}
+        aria-disabled={next === undefined}
+        onClick={() => go(next)}
+      >
+        Continue
+      </button>
+    </section>
+  );
+}
+
+function editorOf({ scene, change }: SceneControl): Editor {
+  const { trace, position } = scene;
+  const past = pastActions(scene);
+  const act = (action: Action) => change(() => addAction(scene, action));
+  return {
+    isCut: (a, b) => isCutAfter(past, a, b),
+    toggleLink: (node, peer) => act({ type: isCutAfter(past, node, peer) ? 'heal' : 'cut', node, peer }),
+    changeMessage: (type, flight) => {
+      const { from, to } = flight.message;
+      const onLink = flightsAt(trace, position).filter(
+        ({ message }) => message.from === from && message.to === to,
+      );
+      act({ type, node: from, peer: to, message: onLink.indexOf(flight) });
+    },
+    nodeButtons: (node) => {
+      const role = stateAt(trace, node, position)?.role;
+      const types = [
+        'write',
+        'read',
+        'campaign',
+        role === 'paused' ? 'resume' : 'pause',
+        role === 'down' ? 'restart' : 'crash',
+      ] as const;
+      return types.map((type, place) => (
+        <button
+          key={place}
+          type="button"
+          class={type === 'crash' ? 'is-kill' : ''}
+          aria-label={`${type} ${node}`}
+          disabled={!isPossible(type, role)}
+          onClick={() => act({ type, node })}
+        >
+          {type}
+        </button>
+      ));
+    },
+  };
+}
+
+function ScriptPanel({ scene, go, change }: SceneControl) {
+  const pastCount = pastActions(scene).length;
+  return (
+    <Panel
+      name="script"
+      title="Script"
+      note="All actions of this run. Remove one to see what happens without it."
+    >
+      <ol class="toolbar script">
+        {scene.script.actions.map((action, index) => {
+          const text = `${formatAction(action).split('-', 3).join(' ')} at ${(action.atMs / 1000).toFixed(2)} s`;
+          return (
+            <li key={index} class={index < pastCount ? '' : 'is-future'}>
+              <button type="button" onClick={() => go(scene.actionSteps[index])}>
+                {text}
+              </button>
+              <button
+                type="button"
+                aria-label={`Remove ${text}`}
+                onClick={() => change(() => removeAction(scene, index))}
+              >
+                ×
+              </button>
+            </li>
+          );
+        })}
+      </ol>
+    </Panel>
+  );
+}
+
+/** The bar at the top: a lesson or the cluster's settings, and the undo and share buttons. */
+function SetupBar(control: SceneControl) {
+  const { scene, earlier, change, undo } = control;
+  const { engine } = scene.script;
+  return (
+    <div class="toolbar is-setup">
+      <nav class="toolbar lessons" aria-label="Lessons">
+        <button
+          type="button"
+          aria-current={scene.lesson === undefined}
+          onClick={() => change(() => openLink(`?engine=${engine}`))}
+        >
+          Free play
+        </button>
+        {lessons.map((lesson) => (
+          <button
+            key={lesson.id}
+            type="button"
+            aria-current={lesson === scene.lesson}
+            onClick={() => change(() => openLesson(lesson, engine))}
+          >
+            {lesson.title}
+          </button>
+        ))}
+      </nav>
+      <div class="toolbar">
+        <Settings {...control} />
+        <button type="button" disabled={earlier.length === 0} onClick={undo}>
+          Undo
+        </button>
+        <CopyButton link={formatLink(scene)} />
+      </div>
+    </div>
+  );
+}
+
+function Settings({ scene: { script, lesson }, change }: SceneControl) {
+  const set = (changes: Partial<Script>) =>
+    change(() => {
+      const next = { ...script, ...changes };
+      parseInteger(next.seed, 'seed', 0, scriptLimits.seed);
+      return lesson === undefined ? openScript(next) : openLesson(lesson, next.engine);
+    });
+  return (
+    <>
+      <Select
+        label="Engine"
+        options={lesson?.engines ?? (['raft', 'paxos'] as const)}
+        textOf={(engine) => protocols[engine].name}
+        state={[script.engine, (engine) => set({ engine })]}
+      />
+      {lesson === undefined && (
+        <>
+          <Select
+            label="Cluster size"
+            options={[3, 5]}
+            textOf={(count) => `${count} nodes`}
+            state={[script.nodeCount, (nodeCount) => set({ nodeCount, actions: [] })]}
+          />
+          <label>
+            seed
+            <input
+              type="number"
+              min={0}
+              max={scriptLimits.seed}
+              value={script.seed}
+              onChange={(event) => set({ seed: Number(event.currentTarget.value) })}
+            />
+          </label>
+          <Checkbox
+            label="election timeouts"
+            state={[script.hasTimeouts, (hasTimeouts) => set({ hasTimeouts })]}
+          />
+        </>
+      )}
+    </>
+  );
+}
+
+function CopyButton({ link }: { readonly link: string }) {
+  const [result, setResult] = useState({ link: '', text: '' });
+  async function copy(): Promise<void> {
+    try {
+      await navigator.clipboard.writeText(new URL(link, location.href).href);
+      setResult({ link, text: 'Copied' });
+    } catch {
+      // The clipboard needs HTTPS and the user's permission.
+      setResult({ link, text: 'Copy it from the address bar' });
+    }
+  }
+  return (
+    <button type="button" aria-live="polite" onClick={() => void copy()}>
+      {result.link === link ? result.text : 'Copy link'}
+    </button>
+  );
+}

@@ -1,0 +1,18 @@
+/** The parts of the playground, and their addresses. They are the same in the dashboard and on the site. */
+
+/** The title of each part, by the URL fragment that opens it. */
+export const partTitles = {
+  consensus: 'Consensus',
+  checksums: 'Checksums',
+  'ack-retry': 'Ack-retry',
+  'load-balancing': 'Load balancing',
+} as const;
+
+/** The name of a part. */
+export type Part = keyof typeof partTitles;
+
+/** Returns the part that a URL fragment such as `#consensus?seed=2` names, if it names one. */
+export function partOf(fragment: string): Part | undefined {
+  const [name = ''] = fragment.slice(1).split('?');
+  return Object.hasOwn(partTitles, name) ? (name as Part) : undefined;
+}

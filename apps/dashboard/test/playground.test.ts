@@ -1,0 +1,190 @@
+// Drives each part of the playground in Chromium, and opens each on the built documentation site.
+import * as fs from 'node:fs';
+import * as path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { skipWithout } from '@synod/testing/processes';
+import type { Browser, Locator, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeEach, expect, it } from 'vitest';
+import { partTitles } from '../src/playground/parts.js';
+import { accessibilityProblems } from './accessibility.js';
+import { launchBrowser } from './browser.js';
+import { FakeGateway } from './fake-gateway.js';
+
+const site = fileURLToPath(new URL('../../../docs/.vitepress/dist', import.meta.url));
+const gateway = new FakeGateway();
+const errors: string[] = [];
+let browser: Browser;
+let page: Page;
+let url: string;
+
+beforeEach(async (context) => {
+  if (browser !== undefined) return;
+  browser = await launchBrowser(context);
+  url = await gateway.start();
+  page = await browser.newPage({ viewport: { width: 360, height: 900 } });
+  page.on('pageerror', ({ message }) => errors.push(message));
+  page.on('console', (line) => line.text().includes('Content Security Policy') && errors.push(line.text()));
+});
+
+afterEach(() => expect(errors.splice(0)).toEqual([]));
+
+afterAll(async () => {
+  await browser?.close();
+  await gateway.stop();
+});
+
+const press = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).press('Enter');
+const region = (name: string) => page.getByRole('region', { name, exact: true });
+const numberIn = async (locator: Locator) =>
+  Number.parseFloat(`${await locator.textContent()}`.replace(',', ''));
+const figure = (parent: string, name: string) =>
+  numberIn(region(parent).locator(`dt:text-is("${name}") + dd`));
+const seconds = () => numberIn(page.getByRole('timer'));
+/** The text and the drawings of the current part. */
+const picture = () =>
+  page.locator('.travel').evaluate((part) => ({
+    text: part.textContent,
+    paths: [...part.querySelectorAll('path')].map((each) => each.getAttribute('d')),
+  }));
+
+async function open(address: string, reducedMotion: 'reduce' | 'no-preference' = 'reduce'): Promise<void> {
+  await page.goto('about:blank');
+  await page.emulateMedia({ reducedMotion });
+  await page.goto(`${url}${address}`);
+  await page.locator('.introduction').waitFor();
+}
+
+async function expectAccessible(): Promise<void> {
+  await page.evaluate(() => scrollTo(0, 0));
+  expect(await accessibilityProblems(page)).toEqual([]);
+  expect(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)).toBe(0);
+}
+
+async function skipTenSeconds(): Promise<void> {
+  await press('Skip 5 s');
+  await press('Skip 5 s');
+}
+
+it('compares Raft and Multi-Paxos under a script, and under the faults that the user adds', async () => {
+  await open('#playground');
+  await press('crash n2');
+  for (const engine of ['Raft', 'Multi-Paxos'])
+    expect(await figure(engine, 'Without a leader')).toBeGreaterThan(4);
+  await press('One node reaches a majority');
+  expect(await figure('Raft', 'Writes confirmed')).toBe(1);
+  expect(await figure('Multi-Paxos', 'Writes confirmed')).toBe(2);
+  await region('Raft').locator('.lanes').click();
+  expect(await page.locator('[data-state=leader]').count()).toBe(0);
+  await press('Step through Multi-Paxos');
+  expect(await page.locator('[data-state=leader]').getAttribute('data-node')).toBe('n3');
+  await page.waitForURL(/#consensus\?engine=paxos&nodes=5/);
+  await expectAccessible();
+});
+
+it('shows which checksum detects which damage', async () => {
+  const verdicts = async () =>
+    (await page.locator('.checksum h3').allTextContents()).map((text) => /: (\w+)/.exec(text)?.[1]).join();
+  await open('#checksums');
+  expect(await verdicts()).toBe('misses,detects');
+  await press('Forge the CRC');
+  expect(await verdicts()).toBe('detects,misses');
+  await page.getByLabel('Text', { exact: true }).fill('123456789');
+  await press('By hand');
+  expect(await verdicts()).toBe('nothing,nothing');
+  // The check value of CRC-32C.
+  expect(await page.locator('.checksum dd').allTextContents()).toEqual([
+    '226',
+    '226',
+    'e3069283',
+    'e3069283',
+  ]);
+  await press('Flip bit 0, now 1');
+  expect(await verdicts()).toBe('detects,detects');
+  await page.getByRole('radio', { checked: true }).press('ArrowRight');
+  await press('Flip bit 0, now 0');
+  expect(await verdicts()).toBe('misses,detects');
+  await page.getByLabel('Prime').selectOption('7');
+  await page.getByText('Sum modulo 7: misses').waitFor();
+  await expectAccessible();
+});
+
+it('follows the rate, delay and loss of the link, and starts again with the same picture', async () => {
+  const goodput = () => numberIn(page.locator('[data-chart=Goodput] li b').first());
+  await open('#ack-retry');
+  const first = await picture();
+  expect(await goodput()).toBeLessThan(2.1);
+  await page.getByRole('slider', { name: 'Rate' }).press('End');
+  await page.getByRole('slider', { name: 'Delay' }).press('ArrowLeft');
+  await page.getByRole('slider', { name: 'Loss' }).press('Home');
+  const lost = await figure('Link', 'Packets lost');
+  await skipTenSeconds();
+  expect(await goodput()).toBeGreaterThan(8);
+  expect(await figure('Link', 'Round trip')).toBeLessThan(200);
+  expect(await figure('Link', 'Packets lost')).toBe(lost);
+  await expectAccessible();
+  await press('Reset');
+  expect(await picture()).toEqual(first);
+});
+
+it('shows the shares and errors of each strategy, as the servers change', async () => {
+  await open('#load-balancing');
+  expect(await figure('Default', 'Failed')).toBeLessThan((await figure('Round robin', 'Failed')) / 2);
+  await region('Server D').getByRole('slider', { name: 'Errors' }).press('Home');
+  await region('Server C').getByRole('slider', { name: 'Latency' }).press('Home');
+  await region('Server B').getByRole('slider', { name: 'Weight' }).press('End');
+  await region('Server A').getByLabel('down').press('Space');
+  await skipTenSeconds();
+  expect(await figure('Round robin', 'Failed')).toBe(0);
+  expect(await figure('Round robin', 'p99')).toBeLessThan(50);
+  const rows = await region('Weighted').getByRole('listitem').allTextContents();
+  expect(rows).toEqual([
+    'Aejected0 %',
+    expect.stringMatching(/B7\d %/),
+    expect.stringMatching(/C1[45] %/),
+    expect.stringMatching(/D1[45] %/),
+  ]);
+  await expectAccessible();
+});
+
+it('plays at once unless motion is reduced, and requests no frames when paused or left', async () => {
+  const requestsFrames = () =>
+    page.evaluate(async () => {
+      // Ids are consecutive, so a gap shows that the page has requested a frame in between.
+      const nextFrame = () =>
+        new Promise<number>((resolve) => {
+          const id = requestAnimationFrame(() => resolve(id));
+        });
+      await nextFrame();
+      await nextFrame();
+      return (await nextFrame()) + 1 < (await nextFrame());
+    });
+  await open('#ack-retry', 'no-preference');
+  await expect.poll(seconds).toBeGreaterThan(10);
+  expect(await requestsFrames()).toBe(true);
+  await press('Pause');
+  await expect.poll(requestsFrames).toBe(false);
+  await press('Play');
+  await page.getByRole('link', { name: 'Checksums' }).press('Enter');
+  await expect.poll(requestsFrames).toBe(false);
+  await page.emulateMedia({ reducedMotion: 'reduce' });
+  await page.getByRole('link', { name: 'Load balancing' }).press('Enter');
+  await page.getByRole('button', { name: 'Play' }).waitFor();
+  expect(await seconds()).toBe(10);
+});
+
+it('shows the same parts on the documentation site, with the same pictures', async (test) => {
+  if (!fs.existsSync(site)) skipWithout(test, 'the built site (npm test -- docs)');
+  await page.route(`${url}{playground.html,vp-icons.css,assets/**}`, (route, request) => {
+    const file = path.join(site, new URL(request.url()).pathname);
+    return fs.existsSync(file) ? route.fulfill({ path: file }) : route.fallback();
+  });
+  for (const part of Object.keys(partTitles)) {
+    await open(`#${part}`);
+    const inDashboard = await picture();
+    await open(`playground.html#${part}`);
+    expect(await picture()).toEqual(inDashboard);
+    expect(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)).toBe(0);
+  }
+  await page.getByRole('link', { name: 'Checksums' }).click();
+  await page.getByText('CRC-32C: detects').waitFor();
+});
