@@ -4,6 +4,7 @@ import { withBase } from 'vitepress';
 import DefaultTheme from 'vitepress/theme';
 // biome-ignore lint/correctness/useImportExtensions: the file is a Vue component.
 import PlaygroundLayout from './playground-layout.vue';
+import './home.js';
 
 export default {
   extends: DefaultTheme,
