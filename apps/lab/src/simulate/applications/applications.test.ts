@@ -148,14 +148,14 @@ it("the README's job on three servers runs once for each occurrence, although ea
   const kills = [0, 1, 2].map(
     (target) => ({ kind: 'kill', atMs: 3000 + 6000 * target, durationMs: 4000, target, seed: 1 }) as const,
   );
-  const runs = await runReadme(1, scriptOf('store', kills), 2000);
+  const runs = await runReadme(2, scriptOf('store', kills), 2000);
   expect(runs.slice(0, 10).map(({ number }) => number)).toEqual([2, 4, 6, 8, 10, 12, 14, 16, 18, 20]);
   expect(new Set(runs.map(({ id }) => id)).size).toBeGreaterThan(1);
 });
 
 it("each start of the README's ticket program gets the next ticket", async () => {
   const kill = { kind: 'kill', atMs: 3000, durationMs: 100, target: 0, seed: 1 } as const;
-  const tickets = await runReadme(2, scriptOf('machine', [kill]), 3000);
+  const tickets = await runReadme(0, scriptOf('machine', [kill]), 3000);
   expect(tickets.map(({ number }) => number).sort()).toEqual([1, 2, 3, 4]);
 });
 
