@@ -1,4 +1,5 @@
 /** Waits for a file that another program has open, which on Windows prevents renaming, replacing and deleting it. */
+import { parseFunction } from '@synod/core/toolkit';
 import { hasCode } from '../errors.js';
 
 /** Maximum time to wait, and interval between two attempts, in milliseconds. */
@@ -13,6 +14,7 @@ const retryMs = 50;
  * @throws The last error of the call. Windows gives the same codes for a missing permission.
  */
 export async function retryWhileInUse<Value>(call: () => Promise<Value>): Promise<Value> {
+  parseFunction(call, 'call');
   for (let waitedMs = 0; ; waitedMs += retryMs) {
     try {
       return await call();
