@@ -377,6 +377,9 @@ importers:
       vitepress:
         specifier: 1.6.4
         version: 1.6.4(@algolia/client-search@5.64.0)(@types/node@20.19.43)(fuse.js@7.3.0)(lightningcss@1.33.0)(postcss@8.5.33)(search-insights@2.17.3)(typescript@5.9.3)
+      vue:
+        specifier: 3.5.45
+        version: 3.5.45(typescript@5.9.3)
       ws:
         specifier: 8.23.0
         version: 8.23.0(bufferutil@4.3.0)

@@ -4,7 +4,8 @@ import { withBase } from 'vitepress';
 import DefaultTheme from 'vitepress/theme';
 // biome-ignore lint/correctness/useImportExtensions: the file is a Vue component.
 import PlaygroundLayout from './playground-layout.vue';
-import './home.js';
+// biome-ignore lint/correctness/useImportExtensions: the file is a style sheet.
+import './home.css';
 
 export default {
   extends: DefaultTheme,
