@@ -209,6 +209,24 @@ it.each(strategies)('%s: an endpoint that fails immediately gets at most an equa
   expect(failed / requests).toBeLessThan(0.2);
 });
 
+it.each([['n0'], ['n0', 'n1', 'n2']])(
+  'least request: repaired endpoints get their share again, also when requests do not overlap: %#',
+  (...broken) => {
+    const strategy = new LeastRequest({ random: new Random(8) });
+    const balancer = new Balancer({ endpoints: named([1, 1, 1]), strategy });
+    const repairedMs = 15_000;
+    const countedMs = 50_000;
+    const picks: string[] = [];
+    for (let nowMs = 0; nowMs < countedMs + 6000; nowMs += 20) {
+      const pick = picked(balancer.pick({ nowMs }));
+      const fails = nowMs < repairedMs && broken.includes(pick.endpoint.id);
+      balancer.done(pick, { result: fails ? 'failure' : 'success', nowMs });
+      if (nowMs >= countedMs) picks.push(pick.endpoint.id);
+    }
+    for (const id of broken) expect(picks.filter((each) => each === id).length).toBeGreaterThan(80);
+  },
+);
+
 it.each([
   [() => new PeakEwma({ random: new Random(1), choices: 0 }), 'choices is 0: it must be an integer'],
   [() => new PeakEwma({ random: new Random(1), decayMs: 0 }), 'decayMs is 0: it must be'],

@@ -21,7 +21,7 @@ export interface FailurePenaltyOptions {
 
 /**
  * Picks the least loaded of all endpoints. The load is (a + f + 1) / w, where a is the number of this balancer's
- * requests in flight, f the decaying count of recent failures (see {@link FailurePenaltyOptions}), and w the weight.
+ * requests in flight, f the rounded, decaying count of recent failures (see {@link FailurePenaltyOptions}), and w the weight.
  *
  * @remarks
  * A pick compares all endpoints; for thousands of them, use the default strategy. Equally loaded endpoints take turns,
@@ -65,7 +65,9 @@ export class LeastRequest implements Strategy {
       const slot = slots[place] ?? noSlot;
       const weight = view.weight(slot);
       if (weight > 0) {
-        const load = (view.inFlight(slot) + this.#penalty.of(slot, nowMs) + 1) / weight;
+        // A fraction of a request would decide every tie, for minutes after the last failure.
+        const failures = Math.round(this.#penalty.of(slot, nowMs));
+        const load = (view.inFlight(slot) + failures + 1) / weight;
         if (load < least) {
           chosen = slot;
           chosenPlace = place;
