@@ -15,6 +15,9 @@ import { PriorityTiers } from './strategies/priority-tiers.js';
 import type { Strategy } from './strategies/strategy.js';
 import { isNumber } from './value-checks.js';
 
+const strategyNames =
+  'AdaptiveRoundRobin, RoundRobin, SmoothWeightedRoundRobin, LeastRequest, PeakEwma, RingHash, Maglev or PriorityTiers';
+
 /** Settings of {@link Balancer}. */
 export interface BalancerOptions<E extends Endpoint = Endpoint> {
   /** Initial set of endpoints. Default: empty. */
@@ -68,6 +71,10 @@ export class Balancer<E extends Endpoint = Endpoint> {
     const { endpoints = [] } = parseKnown(options, 'options', ['endpoints', 'strategy', 'health']);
     const { strategy = new PriorityTiers({ strategy: () => new AdaptiveRoundRobin() }) } = options;
     const health = 'health' in options ? options.health : new EndpointHealth();
+    if (typeof strategy !== 'object')
+      throw new InvalidArgumentError(
+        `strategy is ${describeValue(strategy)}: it must be an instance, such as new RoundRobin(), of a class of @synod/balancer: ${strategyNames}`,
+      );
     parseFunctions(strategy, 'strategy', ['update', 'choose']);
     if (health !== undefined) parseFunctions(health, 'health', ['update', 'advance']);
     this.#strategy = strategy;

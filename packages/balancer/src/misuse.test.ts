@@ -145,6 +145,8 @@ describe('values of the wrong type', () => {
           untyped<BalancerOptions>({ strategy: new RoundRobin({ random }), health: true }),
         ),
     ],
+    ['such as new RoundRobin()', () => new Balancer(untyped<BalancerOptions>({ strategy: 'round-robin' }))],
+    ['such as new RoundRobin()', () => new Balancer(untyped<BalancerOptions>({ strategy: RoundRobin }))],
     ['random is null', () => new RoundRobin(untyped({ random: null }))],
     ['random is 7', () => new SmoothWeightedRoundRobin(untyped({ random: 7 }))],
     ['did you mean choices', () => new PeakEwma(untyped({ choises: 3 }))],

@@ -18,7 +18,14 @@ import {
   type SnapshotMeta,
   type Term,
 } from '@synod/core';
-import { createMessageFormat, field, type MessageFields, wire } from '@synod/core/engine-parts';
+import {
+  checkReader,
+  checkWriter,
+  createMessageFormat,
+  field,
+  type MessageFields,
+  wire,
+} from '@synod/core/engine-parts';
 import { entryKinds } from '@synod/core/toolkit';
 import { appendEntriesMax, type RaftMessage } from './messages.js';
 
@@ -111,6 +118,7 @@ export const raftMessageCodec: MessageCodec<RaftMessage> = {
 };
 
 function encodeMessage(message: RaftMessage, writer: ByteWriter): void {
+  checkWriter(writer);
   const fields = encodeFields(message);
   writer.u8(typeNumbers[message.type] | (fields === undefined ? 0 : withFields));
   encodeBody(message, writer);
@@ -158,6 +166,7 @@ function encodeEntries(writer: ByteWriter, entries: readonly Entry[], prevLogTer
 }
 
 function decodeMessage(reader: ByteReader, from: NodeId, to: NodeId): RaftMessage {
+  checkReader(reader);
   const number = reader.u8();
   if (number < withFields) return decodeBody(number, reader, from, to);
   const message = decodeBody(number - withFields, reader, from, to);

@@ -273,8 +273,12 @@ export function parsePeers(
   self: NodeId | undefined,
   requiresTls: boolean,
 ): Map<NodeId, string> {
+  if (!Array.isArray(peers))
+    throw new InvalidArgumentError(
+      `peers is ${describeValue(peers)}: it must be an array, such as [{ id: 'a', address: 'ws://127.0.0.1:7401' }]`,
+    );
   const addresses = new Map<NodeId, string>();
-  for (const peer of parseArray(peers, 'peers')) {
+  for (const peer of peers as readonly PeerAddress[]) {
     const id = parseNodeId(parseKnown(peer, 'a peer', ['id', 'address']).id, 'peer id');
     if (addresses.has(id)) throw new InvalidArgumentError(`peer ${id} is listed twice: list each node once`);
     addresses.set(id, parseAddress(id, peer.address, requiresTls));

@@ -33,7 +33,7 @@ import {
 } from '@synod/core/toolkit';
 import { type CallHandler, completeHandler, type TransportCallbacks } from './callbacks.js';
 import type { Exchange } from './calls/exchange.js';
-import { definiteFailure, ExchangeError } from './calls/exchange-error.js';
+import { definiteFailure, ExchangeError, notStartedFailure } from './calls/exchange-error.js';
 import { type Failure, methodNameBytesMax } from './calls/exchange-items.js';
 import type { CallOptions } from './calls/outgoing-calls.js';
 import { Connection, type ConnectionOwner } from './connection/connection.js';
@@ -271,6 +271,8 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     if (exchange === undefined) {
       if (parseNodeId(peer, 'the peer') === this.local)
         throw new InvalidArgumentError(this.#explainNoPeer(peer));
+      if (!this.#open && this.#closing === undefined)
+        throw new ExchangeError(peer, method, notStartedFailure(this.local));
       const reason = link?.lastFailure === undefined ? '' : ` (${link.lastFailure})`;
       const message =
         link === undefined

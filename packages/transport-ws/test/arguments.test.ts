@@ -167,3 +167,23 @@ describe('nodes with equal random sources', () => {
     }
   });
 });
+
+describe('the error for a likely mistake', () => {
+  it('shows the shape of peers', () => {
+    const peers = { a: 'ws://127.0.0.1:1' } as never;
+    expect(() => createWebSocketTransport({ id: 'a', peers })).toThrow("[{ id: 'a', address: ");
+  });
+
+  it('says that the transport has not been started', async () => {
+    const peers = [{ id: 'b', address: 'ws://127.0.0.1:1' }];
+    const transport = createWebSocketTransport({ id: 'a', peers, listen: { port: 0 } });
+    const failure = { code: 'NOT_CONNECTED', message: expect.stringContaining('a has not been started') };
+    await expect(transport.waitForPeer('b', { timeoutMs: 1 })).rejects.toMatchObject(failure);
+    await expect(transport.call('b', 'echo')).rejects.toMatchObject(failure);
+  });
+
+  it('names the unknown method and its node', async () => {
+    const { a } = await startPair();
+    await expect(a.transport.call('b', 'nope')).rejects.toThrow('b has no handler for the method "nope"');
+  });
+});

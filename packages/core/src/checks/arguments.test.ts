@@ -189,3 +189,8 @@ describe('an unknown option', () => {
     );
   });
 });
+
+it('advises new Uint8Array(buffer) only for an ArrayBuffer', () => {
+  expect(() => parseBytes(runInNewContext('new ArrayBuffer(1)'), 'data')).toThrow('new Uint8Array(buffer)');
+  expect(() => parseBytes({}, 'data')).toThrow(/must be a Uint8Array$/);
+});

@@ -21,13 +21,14 @@ export function isBytes(value: unknown): value is Uint8Array {
  */
 export function parseBytes(value: unknown, subject: string): Uint8Array {
   if (isBytes(value)) return value;
+  const shown = describeValue(value);
   const remedy =
     typeof value === 'string'
       ? '. Use new TextEncoder().encode(text) to convert a string'
-      : typeof value === 'object' && value !== null
+      : shown.endsWith('ArrayBuffer')
         ? '. Use new Uint8Array(buffer) to convert an ArrayBuffer'
         : '';
-  throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be a Uint8Array${remedy}`);
+  throw new InvalidArgumentError(`${subject} is ${shown}: it must be a Uint8Array${remedy}`);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Derives the check, the encoder and the decoder of an engine's messages from one table of their fields. */
 import { parseObject, parseString } from '../checks/arguments.js';
-import { describeThrown } from '../checks/describe-value.js';
+import { describeThrown, describeValue } from '../checks/describe-value.js';
 import type { SnapshotMeta } from '../contracts/durable.js';
 import type { ByteReader, ByteWriter } from '../encoding/bytes.js';
 import type { EngineMessage } from '../engine/engine.js';
@@ -123,4 +123,28 @@ export function createMessageFormat<Message extends EngineMessage & { readonly t
       return message as Message;
     },
   };
+}
+
+/**
+ * Checks the writer that a codec's `encode` was given. It may come from another copy of this package.
+ *
+ * @throws InvalidArgumentError when it is not a `ByteWriter`.
+ */
+export function checkWriter(writer: ByteWriter): void {
+  if (typeof writer?.take === 'function') return;
+  throw new InvalidArgumentError(
+    `the writer is ${describeValue(writer)}: call encode(message, writer) with a ByteWriter of @synod/core, and get the bytes from writer.take()`,
+  );
+}
+
+/**
+ * Checks the reader that a codec's `decode` was given. It may come from another copy of this package.
+ *
+ * @throws InvalidArgumentError when it is not a `ByteReader`.
+ */
+export function checkReader(reader: ByteReader): void {
+  if (typeof reader?.remaining === 'number') return;
+  throw new InvalidArgumentError(
+    `the reader is ${describeValue(reader)}: call decode(new ByteReader(bytes), from, to), with the ByteReader of @synod/core`,
+  );
 }

@@ -1,5 +1,6 @@
 /** The options that say which node an engine is and what it starts from, with their checks and defaults. */
 import { parseArray, parseInteger, parseKnown } from '../checks/arguments.js';
+import { describeValue } from '../checks/describe-value.js';
 import type { RecoveredState } from '../contracts/durable.js';
 import type { EngineStart } from '../engine/engine.js';
 import { createMembership, type Membership } from '../engine/membership.js';
@@ -69,6 +70,10 @@ function checkRecovered(recovered: RecoveredState): RecoveredState {
   // A misspelled `hardState` would start the engine without its votes.
   const names = ['hardState', 'discarded', 'entries', 'snapshot', 'identity', 'damage'];
   const { discarded, entries, hardState, snapshot } = parseKnown(recovered, 'recovered', names);
+  if (discarded === undefined)
+    throw new InvalidArgumentError(
+      `recovered is ${describeValue(recovered)} without the field discarded: pass what a storage has recovered, such as state.recover() of a DurableState`,
+    );
   field.position(discarded, 'recovered.discarded');
   field.entries(entries, 'recovered.entries');
   if (hardState !== undefined) field.bytes(hardState, 'recovered.hardState');

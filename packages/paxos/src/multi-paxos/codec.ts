@@ -14,7 +14,14 @@ import {
   type SnapshotMeta,
   type Term,
 } from '@synod/core';
-import { createMessageFormat, type FieldFormat, field, wire } from '@synod/core/engine-parts';
+import {
+  checkReader,
+  checkWriter,
+  createMessageFormat,
+  type FieldFormat,
+  field,
+  wire,
+} from '@synod/core/engine-parts';
 import { entryKinds, parseArray, parseObject } from '@synod/core/toolkit';
 import { itemsMax, type MultiPaxosMessage, type Vote } from './messages.js';
 import type { SlotRange } from './slot-ranges.js';
@@ -113,6 +120,7 @@ function belongsToValues(message: MultiPaxosMessage): boolean {
 
 /** The messages that every command causes skip the table, here and in `decodeMessage`. */
 function encodeMessage(message: MultiPaxosMessage, writer: ByteWriter): void {
+  checkWriter(writer);
   writer.u8(typeNumbers[message.type]);
   if (message.type !== 'accept' && message.type !== 'accepted') return messageFormat.write(message, writer);
   writer.varint(message.ballot);
@@ -162,6 +170,7 @@ function encodeRanges(writer: ByteWriter, ranges: readonly SlotRange[]): void {
 }
 
 function decodeMessage(reader: ByteReader, from: NodeId, to: NodeId): MultiPaxosMessage {
+  checkReader(reader);
   const number = reader.u8();
   if (number !== typeNumbers.accept && number !== typeNumbers.accepted)
     return messageFormat.read(number, reader, from, to);

@@ -4,7 +4,14 @@
  * and decision.
  */
 import { ByteReader, type Bytes, ByteWriter, DecodeError, type MessageCodec, type Term } from '@synod/core';
-import { createMessageFormat, type FieldFormat, field, wire } from '@synod/core/engine-parts';
+import {
+  checkReader,
+  checkWriter,
+  createMessageFormat,
+  type FieldFormat,
+  field,
+  wire,
+} from '@synod/core/engine-parts';
 import { parseObject } from '@synod/core/toolkit';
 import { isBallot } from '../ballot.js';
 import type { SynodMessage, SynodVote } from './messages.js';
@@ -53,10 +60,14 @@ export const messageFormat = createMessageFormat<SynodMessage>(
  */
 export const synodMessageCodec: Pick<MessageCodec<SynodMessage>, 'encode' | 'decode'> = {
   encode(message, writer) {
+    checkWriter(writer);
     writer.u8(typeNumbers[message.type]);
     messageFormat.write(message, writer);
   },
-  decode: (reader, from, to) => messageFormat.read(reader.u8(), reader, from, to),
+  decode(reader, from, to) {
+    checkReader(reader);
+    return messageFormat.read(reader.u8(), reader, from, to);
+  },
 };
 
 function checkVote(vote: SynodVote | undefined): void {

@@ -231,9 +231,7 @@ export class SynodNode {
       );
     }
     const record =
-      options.recovered === undefined
-        ? undefined
-        : decodeSynodRecord(parseBytes(options.recovered, 'recovered'));
+      options.recovered === undefined ? undefined : decodeSynodRecord(parseRecovered(options.recovered));
     this.#parts = {
       acceptor: new Acceptor(record?.promised, record?.vote),
       proposer: new Proposer(this.#settings, new Random(options.seed ?? options.id)),
@@ -553,4 +551,10 @@ export class SynodNode {
       record: encodeSynodRecord({ promised, vote, decided: this.#decided }),
     };
   }
+}
+
+function parseRecovered(recovered: unknown): Uint8Array {
+  if ('record' in Object(recovered))
+    throw new InvalidArgumentError('recovered is a whole save: pass only its bytes, save.record');
+  return parseBytes(recovered, 'recovered');
 }

@@ -105,3 +105,11 @@ export function failureOf(thrown: unknown): Failure {
   }
   return indefiniteFailure('HANDLER_FAILED', `the handler failed: ${message}`);
 }
+
+/** Returns the failure of a call or wait on a transport that is not running yet. */
+export function notStartedFailure(local: NodeId): Failure {
+  return definiteFailure(
+    'NOT_CONNECTED',
+    `the transport of ${local} has not been started: await its start() first`,
+  );
+}

@@ -43,7 +43,10 @@ export class IncomingCalls {
     if (this.#open.has(item.id)) throw new DecodeError(`call ${item.id} was received twice`);
     const handler = this.#settings.handlers.get(item.method);
     if (handler === undefined || this.draining || this.#isFull(item.payload.length)) {
-      this.#link.push({ type: 'failure', id: item.id, failure: this.#refusalOf(handler) }, 'forced');
+      this.#link.push(
+        { type: 'failure', id: item.id, failure: this.#refusalOf(item.method, handler) },
+        'forced',
+      );
       return;
     }
     const call = new ServedCall(this.#link.peer, item, this.#settings, this.#onEnded);
@@ -67,10 +70,13 @@ export class IncomingCalls {
     return this.#open.size >= callsOpenMax || this.#openBytes + payloadBytes > callBytesMax;
   }
 
-  #refusalOf(handler: CallHandler | undefined): Failure {
+  #refusalOf(method: string, handler: CallHandler | undefined): Failure {
     if (this.draining) return definiteFailure('DRAINING', 'this node is shutting down: call another node');
     if (handler === undefined)
-      return definiteFailure('NO_SUCH_METHOD', 'this node has no handler for the method');
+      return definiteFailure(
+        'NO_SUCH_METHOD',
+        `${this.#settings.id} has no handler for the method ${describeValue(method)}: register one there with typedCalls or handle`,
+      );
     return definiteFailure('TOO_MANY_CALLS', 'too many calls from this peer are in progress: retry later');
   }
 

@@ -14,7 +14,7 @@ import {
 } from '@synod/core';
 import { onAbort } from '@synod/core/toolkit';
 import { jitterOf } from '../callbacks.js';
-import { definiteFailure } from '../calls/exchange-error.js';
+import { definiteFailure, notStartedFailure } from '../calls/exchange-error.js';
 import type { Failure } from '../calls/exchange-items.js';
 import type { DropReason } from '../events.js';
 import type { TransportSettings } from '../options.js';
@@ -119,6 +119,8 @@ export class PeerLink {
       const cancel = (): void =>
         settle(definiteFailure('CANCELLED', `the wait for ${peer} was cancelled`), signal?.reason);
       const stopTimer = this.#settings.clock.after(timeoutMs, () => {
+        // A wait may begin before the start. Closing and removal end the waits, so a stopped link has not started.
+        if (this.#stopped) return settle(notStartedFailure(this.#settings.id));
         const reason =
           this.lastFailure ??
           (this.dials ? 'no answer' : `${peer} opens the connection, as it has the smaller id`);
