@@ -37,7 +37,8 @@ function pageOf(name, directory) {
 /** Returns the page of the site for a file or directory of the repository, or undefined if there is none. */
 function siteUrl(name, target) {
   const file = target.replace(/\/(README\.md)?$/, '');
-  if (file === 'docs') return apiUrl(name);
+  // On the site, the guides are in the sidebar, so the link to the documentation leads to the API reference.
+  if (file === 'docs/guide') return apiUrl(name);
   const guide = /^docs\/(guide\/[\w-]+)\.md$/.exec(file);
   if (guide !== null) return `/${guide[1]}`;
   const page = [...packageDirectories].find(([, directory]) => directory === file);
