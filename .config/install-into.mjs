@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { parseArgs } from 'node:util';
-import { cleanEnvironment, readJson, root, say, setup, tryPnpm, workspaces } from './pm.mjs';
+import { cleanEnvironment, root, say, setup, tryPnpm, workspaces } from './pm.mjs';
 
 /** Where the project keeps the tarballs, which every later `npm install` needs. */
 const vendor = 'vendor/synod';
@@ -86,13 +86,27 @@ function checkProject(project) {
     fail(`${project} is inside this clone: choose a directory outside, such as ../my-app`, 2);
   if (fs.existsSync(project) && !fs.statSync(project).isDirectory())
     fail(`${project} is a file: name the directory that contains your package.json`, 2);
-  const lockFile = otherLockFiles.find((file) => fs.existsSync(path.join(project, file)));
+  const lockFile = [project, ...parentsOf(project)]
+    .flatMap((directory) => otherLockFiles.map((file) => path.join(directory, file)))
+    .find((file) => fs.existsSync(file) && isManagedFrom(path.dirname(file), project));
   if (lockFile !== undefined)
     fail(
-      `${project} has a ${lockFile}, but this command uses npm: run it on an empty directory, copy ${vendor} and ` +
+      `${project} uses ${lockFile}, but this command uses npm: run it on an empty directory, copy ${vendor} and ` +
         "the dependencies from there, and repeat them in your package manager's overrides",
       2,
     );
+}
+
+function parentsOf(directory) {
+  const parent = path.dirname(directory);
+  return parent === directory ? [] : [parent, ...parentsOf(parent)];
+}
+
+/** A lock file in a parent directory counts only in the root of a workspace, and not for a new project. */
+function isManagedFrom(directory, project) {
+  if (directory === project) return true;
+  if (!fs.existsSync(path.join(project, 'package.json'))) return false;
+  return fs.existsSync(path.join(directory, 'pnpm-workspace.yaml')) || 'workspaces' in readProject(directory);
 }
 
 /** Includes the packages of earlier runs, because two builds can differ although their versions are equal. */
@@ -106,8 +120,12 @@ function choosePackages(project, names, isForDevelopment) {
 
 function readProject(project) {
   const file = path.join(project, 'package.json');
+  if (!fs.existsSync(file)) return {};
   try {
-    return fs.existsSync(file) ? readJson(file) : {};
+    // Like npm, TextDecoder ignores a byte order mark.
+    const manifest = JSON.parse(new TextDecoder().decode(fs.readFileSync(file)));
+    if (manifest?.constructor !== Object) throw new Error('it must contain a JSON object');
+    return manifest;
   } catch (error) {
     fail(`cannot read ${file}: ${error.message}`, 2);
   }
