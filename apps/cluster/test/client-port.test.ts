@@ -73,7 +73,7 @@ describe('the client port', () => {
       ]);
       expect(await refusal(`${url}/v1/kv/a/compare-and-set`, post('[]'))).toEqual([
         400,
-        'INVALID_ARGUMENT',
+        'MALFORMED_JSON',
         'none',
       ]);
       expect(await refusal(`${url}/v1/kv/a/compare-and-set`, post('{"value":"b"}'))).toEqual([

@@ -332,7 +332,7 @@ describe('faults', () => {
       schedule: 'report',
       share: 'mailboxes',
       runs: 4,
-      balancing: { strategy: 'adaptive', weights: { w1: 1, w2: 7 } },
+      balancing: { strategy: 'adaptive', weights: { w1: 0, w2: 7 } },
       requests: 60,
       failures: 0,
     };
@@ -358,6 +358,9 @@ describe('faults', () => {
       /token 9 · 6 mailboxes.*registered as 127.0.0.1:2102 ms.*ms100 %/,
     );
     expect(await page.getByLabel('Weight of w2').inputValue()).toBe('7');
+    const lowestWeight = (id: string) =>
+      page.getByLabel(`Weight of ${id}`).locator('option').first().textContent();
+    expect([await lowestWeight('w1'), await lowestWeight('w2')]).toEqual(['0', '1']);
     await page.getByText('18 delivered, 1 of them wrongly').waitFor();
     expect(await accessibilityProblems(page)).toEqual([]);
   });

@@ -79,6 +79,8 @@ it.each([
   [{ strategy: 'round-robin', weights: { w1: 1.5 } }, /weight of w1 is 1.5: .* integer from 0 to 100/],
   [{ weights: { w1: 2, w4: 2 } }, /"w4" in weights is not known: .*w1, w2, w3/],
   [{ weights: null }, /weights is null/],
+  [{ weights: [] }, /weights is an array/],
+  [{ weights: { w1: 0, w2: 0, w3: 0 } }, /all weights would be 0/],
   [{ weight: 2 }, /did you mean weights/],
 ])('refuses %j, and changes nothing', (change, message) => {
   expect(() => traffic.balance(change)).toThrow(InvalidArgumentError);

@@ -4,6 +4,7 @@
  */
 import { LeastRequest, RoundRobin, SmoothWeightedRoundRobin } from '@synod/balancer';
 import { type BalancedFetchOptions, balancedFetch } from '@synod/balancer/fetch';
+import { InvalidArgumentError } from '@synod/core';
 import { parseChoice, parseInteger, parseKnown } from '@synod/core/toolkit';
 import type { BalancingDocument, WorkerDocument, WorkerStrategy } from '../api/rest-documents.js';
 import type { WorkerReceipt } from './worker-settings.js';
@@ -117,13 +118,19 @@ function parseBalancing(
     'strategy',
     'weights',
   ]);
-  const given = parseKnown(weights as object, 'weights', Object.keys(before.weights));
-  const changed = Object.entries(given).map(([id, weight]) => [
-    id,
-    parseInteger(weight, `the weight of ${id}`, 0, weightMax),
-  ]);
   return {
     strategy: parseChoice(strategy, 'strategy', strategyNames),
-    weights: { ...before.weights, ...Object.fromEntries(changed) },
+    weights: parseWeights(weights, before.weights),
   };
+}
+
+function parseWeights(change: unknown, before: BalancingDocument['weights']): BalancingDocument['weights'] {
+  if (Array.isArray(change))
+    throw new InvalidArgumentError('weights is an array: it must be an object, such as {"w1": 3}');
+  const weights = { ...before };
+  for (const [id, weight] of Object.entries(parseKnown(change as object, 'weights', Object.keys(before))))
+    weights[id] = parseInteger(weight, `the weight of ${id}`, 0, weightMax);
+  if (Object.values(weights).every((weight) => weight === 0))
+    throw new InvalidArgumentError('all weights would be 0, so every request would fail: keep one above 0');
+  return weights;
 }

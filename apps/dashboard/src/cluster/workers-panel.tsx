@@ -124,6 +124,9 @@ function WorkerSettings({
   control,
 }: WorkersProperties & { readonly id: string }) {
   const weight = balancing.weights[id] ?? 1;
+  // The demo refuses to set the last weight to 0.
+  const hasOthers = Object.entries(balancing.weights).some(([other, value]) => other !== id && value > 0);
+  const allowed = weights.filter((value) => value > 0 || hasOthers);
   const slowness = control.active.find(({ type, nodes }) => type === 'slow-worker' && nodes.includes(id));
   const delayMs = slowness?.amount ?? 0;
   const setDelay = (amount: number) => {
@@ -136,7 +139,7 @@ function WorkerSettings({
         weight
         <Select
           label={`Weight of ${id}`}
-          options={including(weights, weight)}
+          options={including(allowed, weight)}
           state={[weight, (value) => void control.balance({ weights: { [id]: value } })]}
           disabled={!control.isEnabled}
         />

@@ -92,7 +92,7 @@ export class HttpRequest {
    */
   async json(example: string): Promise<Readonly<Record<string, unknown>>> {
     const document = parseJson((await this.body()).toString('utf8'));
-    if (typeof document === 'object' && document !== null) return { ...document };
+    if (typeof document === 'object' && document !== null && !Array.isArray(document)) return { ...document };
     const message = `the body is not a JSON object: send ${example}, for example`;
     throw new RestError({ code: 'MALFORMED_JSON', message });
   }
