@@ -81,6 +81,17 @@ it('compares Raft and Multi-Paxos under a script, and under the faults that the 
   await expectAccessible();
 });
 
+it('keeps the script during a visit to another part', async () => {
+  await open('#consensus');
+  await press('crash n2');
+  const before = await picture();
+  await page.getByRole('link', { name: 'Checksums' }).press('Enter');
+  await page.getByText('CRC-32C: detects').waitFor();
+  await page.getByRole('link', { name: 'Consensus' }).press('Enter');
+  await region('Raft').waitFor();
+  expect(await picture()).toEqual(before);
+});
+
 it('shows which checksum detects which damage', async () => {
   const verdicts = async () =>
     (await page.locator('.checksum h3').allTextContents()).map((text) => /: (\w+)/.exec(text)?.[1]).join();
@@ -187,4 +198,9 @@ it('shows the same parts on the documentation site, with the same pictures', asy
   }
   await page.getByRole('link', { name: 'Checksums' }).click();
   await page.getByText('CRC-32C: detects').waitFor();
+  // The slash is also the key that opens the site's search.
+  const text = page.getByLabel('Text', { exact: true });
+  await text.clear();
+  await text.pressSequentially('a/b');
+  expect(await text.inputValue()).toBe('a/b');
 });

@@ -8,11 +8,17 @@ const host = shallowRef();
 let playground;
 
 onMounted(async () => {
+  host.value.addEventListener('keydown', keepSlashInField);
   const { embedPlayground } = await import('@synod/dashboard/playground');
   if (host.value) playground = embedPlayground(host.value, isDark.value);
 });
 onUnmounted(() => playground?.remove());
 watch(isDark, () => playground?.setDark(isDark.value));
+
+/** The site opens its search on "/" outside of text fields, but cannot see the fields inside the playground's shadow root. */
+function keepSlashInField(event) {
+  if (event.key === '/' && event.composedPath()[0].matches(':read-write')) event.stopPropagation();
+}
 </script>
 
 <template>

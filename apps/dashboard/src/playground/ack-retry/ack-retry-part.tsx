@@ -25,8 +25,10 @@ export function AckRetryPart() {
     <>
       <p class="introduction">
         A sender transfers blocks over a link that it knows nothing about, and sends lost ones again. Change
-        the rate or the delay, and see the window follow what the link can hold. Raise the loss to 10 %: the
-        goodput stays close to the link’s rate, because the sender does not take random loss for congestion.
+        the rate or the delay, and see the window follow what the link can hold. A longer delay looks like a
+        queue at first, so the window shrinks for about ten seconds before it grows. Raise the loss to 10 %:
+        the goodput stays close to the link’s rate, because the sender does not take random loss for
+        congestion.
       </p>
       {controls}
       <Panel name="transfer" title="Link">

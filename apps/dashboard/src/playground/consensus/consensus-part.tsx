@@ -41,6 +41,9 @@ interface SceneControl extends State {
 // Delay before the URL is updated, because browsers limit how often a page may change its URL.
 const addressDelayMs = 300;
 
+/** Outlives the component, so that the user's script is still there after a visit to another part. */
+let lastState: State | undefined;
+
 /** The part. */
 export function ConsensusPart() {
   const control = useScene();
@@ -74,13 +77,12 @@ export function ConsensusPart() {
 function useScene(): SceneControl {
   const [state, setState] = useState(stateOfAddress);
   useLayoutEffect(() => {
-    // A fragment without parameters, such as the anchor of a heading, must not discard the user's script.
-    const open = () =>
-      setState((current) => (location.hash.includes('?') ? stateOfAddress() : { ...current }));
+    const open = () => setState(stateOfAddress());
     addEventListener('hashchange', open);
     return () => removeEventListener('hashchange', open);
   }, []);
   useLayoutEffect(() => {
+    lastState = state;
     const { href } = location;
     const timer = setTimeout(() => {
       if (location.href === href && state.problem === undefined)
@@ -104,6 +106,9 @@ function useScene(): SceneControl {
 }
 
 function stateOfAddress(): State {
+  // A fragment without parameters, such as that of a tab or a heading, must not discard the user's script.
+  if (lastState !== undefined && !location.hash.includes('?'))
+    return { scene: lastState.scene, earlier: lastState.earlier };
   try {
     return { scene: openLink(location.hash), earlier: [] };
   } catch (error) {
