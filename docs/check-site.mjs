@@ -11,6 +11,8 @@ const site = fileURLToPath(new URL('.vitepress/dist', import.meta.url));
 const siteBytesMax = 25 * 1024 * 1024;
 /** What users type, and the page that must be among the first three hits. If one fails, change headings or ranking. */
 const searches = {
+  install: '/guide/getting-started',
+  windows: '/guide/tools',
   cron: '/guide/cron-jobs',
   'how to run a scheduled task only once': '/guide/cron-jobs',
   sharding: '/guide/share-work',

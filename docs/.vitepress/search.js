@@ -36,6 +36,8 @@ export const search = {
         if (id.includes('/api/')) return /[a-z][A-Z]/.test(title) ? 0.7 : 0.2;
         // Overviews and pages for contributors mention many subjects in passing.
         if (/\/(guide\/(decisions|how-synod-is-tested|where-to-change-what))?#/.test(id)) return 0.5;
+        // Many packages have a section "Install", but this one applies to all.
+        if (id.endsWith('/getting-started#install-a-package')) return 1.5;
         // The start of a page says what it is about. The codes of errors are explained in long tables.
         return titles.length === 0 || /#(errors|findings)$/.test(id) ? 2 : 1;
       },
