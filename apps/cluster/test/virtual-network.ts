@@ -11,6 +11,8 @@ import { runCommand, Subprocess, temporaryDirectory } from '@synod/testing/proce
 export const user = '1000:1000';
 export const repository = fileURLToPath(new URL('../../..', import.meta.url));
 
+/** Some builds of Node.js need the libraries beside their directory `bin`. */
+const nodeInstallation = path.dirname(path.dirname(process.execPath));
 const asUser = 'setpriv --reuid=1000 --regid=1000 --clear-groups --bounding-set=-all --no-new-privs';
 const searchPath = 'PATH=/opt/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
@@ -36,9 +38,9 @@ export class VirtualNetwork {
   static async create(): Promise<VirtualNetwork> {
     const directory = await temporaryDirectory('network');
     const script = `
-      mkdir -p etc/synod etc/members lib/synod opt/bin opt/repository opt/app/node_modules
+      mkdir -p etc/synod etc/members lib/synod opt/bin opt/node opt/repository opt/app/node_modules
       echo 'hosts: files' > etc/nsswitch.conf
-      touch opt/bin/node
+      ln -s '/opt/node/${path.relative(nodeInstallation, process.execPath)}' opt/bin/node
       ln -s /opt/repository/apps/cluster/dist/main.js opt/bin/synod
       ln -s /opt/repository/packages/synod opt/app/node_modules/synod
       cp "$0/apps/cluster/deploy/application/server.mjs" opt/app
@@ -69,7 +71,7 @@ export class VirtualNetwork {
       ip address add ${address}/24 dev eth0
       nsenter --target=${this.#bridge.pid} --net ip link set port${number} master bridge0 up
       mount --bind -o ro '${repository}' opt/repository
-      mount --bind -o ro '${process.execPath}' opt/bin/node
+      mount --bind -o ro '${nodeInstallation}' opt/node
       mount --rbind opt /opt; mount --bind etc /etc; mount --bind lib /var/lib
       ${binds.join('\n')}
       for each in / /opt /etc /var/lib; do mount -o remount,bind,ro $each; done
