@@ -20,8 +20,8 @@ let root = '';
 beforeAll(async () => {
   root = await temporaryDirectory('frameworks');
   fs.cpSync(new URL('../examples/frameworks', import.meta.url), root, { recursive: true });
-  const install = ['npm', 'install', '--install-links', '--no-audit', '--no-fund', ...copyPackages('synod')];
-  await new Subprocess(install, { cwd: root }).result();
+  const install = ['npm', 'install', '--install-links', '--prefer-offline', '--no-audit', '--no-fund'];
+  await new Subprocess([...install, ...copyPackages('synod')], { cwd: root }).result();
   for (const file of ['nestjs/invoices.service.ts', 'nextjs/instrumentation.js', 'pm2/server.js'])
     edit(file, '0 3 * * *', '* * * * * *');
   const flags = '--strict --experimentalDecorators --emitDecoratorMetadata --module nodenext --skipLibCheck';
