@@ -244,6 +244,9 @@ function hello({ cluster, id, wantedId }: Claim, nonce: Uint8Array): Uint8Array 
   writer.varint(2);
   for (const text of [cluster, id, wantedId, 'f'.repeat(32)]) writer.string(text);
   writer.bytes(nonce);
+  // The hello names no epoch and no address.
+  writer.string('');
+  writer.string('');
   return sealFrame(writer.take());
 }
 
