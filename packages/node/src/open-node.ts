@@ -1,11 +1,12 @@
 /** Assembles a node. This is the only shipped code that puts engine, log and transport together. */
-import { type Epoch, type NodeId, votersOf } from '@synod/core';
+import { type Epoch, isSynodError, type NodeId, votersOf } from '@synod/core';
 import { onAbort, parseArray, parseFunction, parseFunctions, parseObject } from '@synod/core/toolkit';
 import type { CallOptions } from './calls/call-table.js';
 import { PeerCalls } from './calls/peer-calls.js';
 import { ClusterNode } from './cluster-node.js';
 import { NotReadyError } from './contracts/errors.js';
 import { EventStream } from './contracts/events.js';
+import type { JoinRequest } from './contracts/member-request.js';
 import { closePlatform } from './contracts/platform.js';
 import { AddressBook } from './identity/address-book.js';
 import { foundedEpoch, recoveriesOf } from './identity/epoch.js';
@@ -151,13 +152,23 @@ function answerRequests(
     },
     addresses,
   );
-  network.onJoin(async (request) => {
+  const answer = async (request: JoinRequest) => {
     if (request.type === 'probe') return probes.answer(request);
     if (request.type === 'describe') return search.describe();
     // Its founders are provisional, so no other node may take them over.
     if (incarnations.search !== undefined) throw new NotReadyError(incarnations.waitsFor());
     return await answerJoin(node, request, joinNeedsAdd);
-  });
+  };
+  network.onJoin((request) =>
+    answer(request).catch((error: unknown) => {
+      // The sender ends at this answer, perhaps before any handshake could show the diagnosis that its disk is lost.
+      if (request.type !== 'describe' && isSynodError(error) && error.code === 'INCARNATION_LOST') {
+        const refusal = { code: error.code, reason: error.message } as const;
+        events.emit({ type: 'peerRefused', peer: request.id, refusal });
+      }
+      throw error;
+    }),
+  );
 }
 
 /** Records the address of a node that may have moved. If its disk is an older copy, makes way for the original. */

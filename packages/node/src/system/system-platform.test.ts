@@ -110,6 +110,23 @@ it('keeps a copy of a running node from moving it', async () => {
   expect(node.urlsOf('n2').peer).toBe(learner.address);
 });
 
+it('reports a member that asks to start with another disk, because that member ends at the refusal', async () => {
+  const { node, address } = await start('n1', {});
+  const port = await reservePorts();
+  const addresses = { n2: { peer: `ws://127.0.0.1:${port}` } };
+  const learner = await start('n2', { listen: { port } }, { join: address, addresses });
+  await learner.node.admitted;
+  const refused: string[] = [];
+  node.onEvent(({ event }) => {
+    if (event.type === 'peerRefused') refused.push(`${event.peer} ${event.refusal.code}`);
+  });
+  const sender = { id: 'n2', cluster: 'test', engine: 'raft', incarnation: 'e'.repeat(32) } as const;
+  await expect(
+    learner.node.platform.network?.askToJoin(address, { type: 'start', ...sender, urls: addresses.n2 }),
+  ).rejects.toMatchObject({ code: 'INCARNATION_LOST' });
+  expect(refused).toEqual(['n2 INCARNATION_LOST']);
+});
+
 it('adds no node by its own request if joining needs a prior addition', async () => {
   const { node, address } = await start('n1', {}, { joinNeedsAdd: true });
   await expect(start('n2', {}, { join: address })).rejects.toThrow('member add');
