@@ -81,7 +81,8 @@ describe.runIf(process.env.SYNOD_LONG)(`faults with ${engine} (needs --long)`, (
   });
 
   it('lossy link', async () => {
-    await inject(page, 'Lossy link', ['n1', 'n3'], 60);
+    // With more loss, the link is down most of the time, and the page shows that instead.
+    await inject(page, 'Lossy link', ['n1', 'n3'], 40);
     await appears('[data-link="n1–n3"]', '% loss');
   });
 
@@ -139,8 +140,12 @@ describe.runIf(process.env.SYNOD_LONG)(`faults with ${engine} (needs --long)`, (
     const before = await points();
     await page.reload();
     expect(await points()).toBeGreaterThanOrEqual(before);
-    await button(`Partition ${id}`).dragTo(page.locator('.map'), { force: true });
-    await appears('.map-side', 'Drag a node');
+    // A drag misses the map if a finding above it appears or ends meanwhile.
+    const dragBack = async () => {
+      await button(`Partition ${id}`).dragTo(page.locator('.map'), { force: true });
+      return await page.locator('.map-side').textContent();
+    };
+    await expect.poll(dragBack, { interval: 2000 }).toContain('Drag a node');
     await page.getByLabel('steady traffic').check();
   });
 
