@@ -390,7 +390,7 @@ it.each([
   [{ retryMax: 2 }, 'did you mean retriesMax'],
   [{ retriesMax: '2' }, 'retriesMax is "2"'],
   [{ nowMs: 5 }, 'nowMs is 5: it must be a function'],
-  [{ strategy: 'RoundRobin' }, 'strategy is "RoundRobin": it must be an object'],
+  [{ strategy: 'RoundRobin' }, 'strategy is "RoundRobin": it must be an instance, such as new RoundRobin()'],
   [{ health: {} }, 'health.update is undefined'],
   [{ budget: 10 }, 'budget is 10'],
   [{ hedging: true }, 'hedging is true'],
