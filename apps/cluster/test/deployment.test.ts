@@ -50,7 +50,10 @@ describe('the deployment guide', () => {
 
     const writes = await site.expectNoFailedWrite(writers);
 
-    await site.operate('synod backup monday.backup && synod backup verify monday.backup');
+    const backup = await site.operate('synod backup monday.backup && synod backup verify monday.backup');
+    // Every write counts once, and the store's revision starts at 1.
+    if (!deployment.isApplication) expect(backup).toContain(`revision ${writes + 1},`);
+    const restoredMs = Date.now();
     for (const node of nodes) await site.stop(node);
     await site.operate('synod restore monday.backup --data restored --ids n1,n2,n3 --cluster orders-2');
     for (const { id, slot } of founders) {
@@ -64,8 +67,10 @@ describe('the deployment guide', () => {
     }
     nodes = await site.startAll(founders.map((founder) => ({ ...founder, cluster: 'orders-2' })));
     await site.admit(nodes);
-    // The store's revision starts at 1. Both count every write once.
     const next = await eventually(() => site.operate(`${site.writeCommand} --fail`));
-    expect(Number(/\d+/.exec(next)?.[0])).toBe(writes + (deployment.isApplication ? 1 : 2));
+    const number = Number(/\d+/.exec(next)?.[0]);
+    // The application's counter continues. The store's revision continues from the time of the restore in microseconds.
+    if (deployment.isApplication) expect(number).toBe(writes + 1);
+    else expect(number).toBeGreaterThan(1000 * restoredMs);
   });
 });
