@@ -3,7 +3,7 @@ import { defineConfig } from 'vitepress';
 import { anchorOf } from '../../.config/markdown.mjs';
 import { dark, light, logo } from '../brand.js';
 import { writePackagePages } from '../package-pages.js';
-import { translateLinks } from './links.js';
+import { translateLinks, translateTagline } from './links.js';
 import { copyReference, referenceInSearch } from './reference.js';
 import { search } from './search.js';
 import { page, sidebar } from './sidebar.js';
@@ -33,6 +33,7 @@ export default defineConfig({
   srcExclude: ['guide/README.md', 'api-index.md'],
   // check-site.mjs follows the links to the API reference, whose pages VitePress does not know.
   ignoreDeadLinks: [/^\/api\//],
+  transformPageData: translateTagline,
   buildEnd: copyReference,
   head: [
     ['link', { rel: 'icon', href: logo }],

@@ -20,6 +20,12 @@ export function translateLinks(markdown) {
   });
 }
 
+/** Translates the links in the front page's tagline. VitePress does not add the site's base to them, so they stay relative. */
+export function translateTagline({ frontmatter: { hero } }) {
+  if (hero === undefined) return;
+  hero.tagline = hero.tagline.replace(/(?<= href=")[^"]+/g, (link) => `.${addressOf('docs/index.md', link)}`);
+}
+
 /**
  * Returns the address for a link in the file `page`. Files that the site lacks are on the repository's web site. Without
  * one, such as in a downloaded archive, the result is undefined.
