@@ -252,14 +252,15 @@ export class Simulation {
   }
 }
 
+/** Creates an engine at its defaults. Only a run without election timeouts, which is steered by hand, needs options. */
 function createEngine({ engine, hasTimeouts }: Setup, start: EngineStart): ConsensusEngine<Message> {
+  if (hasTimeouts) return protocols[engine].createEngine(start);
   return protocols[engine].createEngine({
     ...start,
-    heartbeatTicks: 3,
-    // With timeouts disabled, ticks stop just before an election. The lower priority delays that point, so that by
-    // then the node no longer considers its leader active and can vote for another node.
-    priority: hasTimeouts ? 10 : 9,
-    // One entry per message, so that each can be dropped separately.
+    // Ticks stop just before an election. The lower priority delays that point, so that by then the node no longer
+    // considers its leader active and can vote for another node.
+    priority: 9,
+    // One entry per message. Figure 8 needs a follower that gets an old entry without the new leader's first entry.
     ...(engine === 'raft' ? { appendBytesMax: 1 } : {}),
   });
 }
