@@ -4,6 +4,7 @@ import { Slider } from '../../components/fields.js';
 import { TimeChart } from '../../components/time-chart.js';
 import { formatCount, formatLatency, formatPercent } from '../../formatting.js';
 import { chartSeconds, useAnimation } from '../animation.js';
+import { Legend } from '../legend.js';
 import { type Link, type Packet, queuePackets, Transfer } from './transfer.js';
 
 const legend = {
@@ -48,14 +49,7 @@ export function AckRetryPart() {
           />
         </div>
         <Wire transfer={model} />
-        <ul class="legend">
-          {Object.entries(legend).map(([kind, text]) => (
-            <li key={kind}>
-              <i class={`swatch is-${kind}`} />
-              {text}
-            </li>
-          ))}
-        </ul>
+        <Legend labels={legend} />
         <Figures
           values={{
             'Blocks delivered': formatCount(model.receiver.status().delivered),

@@ -4,12 +4,14 @@ import { Checkbox, Slider } from '../../components/fields.js';
 import { TimeChart } from '../../components/time-chart.js';
 import { formatLatency, formatPercent } from '../../formatting.js';
 import { chartSeconds, useAnimation } from '../animation.js';
+import { Legend } from '../legend.js';
 import { type Client, type Request, type Server, type Statistics, statisticsMs, Traffic } from './traffic.js';
 
 /** A strip shows the requests of this time. */
 const stripMs = 1000;
 /** Latency of a bar that has the full height of its strip. */
 const barMsMax = 150;
+const legend = { data: 'a request, as high as its latency', failure: 'a failed request' };
 
 /** The part. */
 export function BalancingPart() {
@@ -38,15 +40,7 @@ export function BalancingPart() {
           <StrategyPanel key={client.name} client={client} nowMs={nowMs} />
         ))}
       </div>
-      <ul class="legend">
-        <li>
-          <i class="swatch is-data" />a request, as high as its latency
-        </li>
-        <li>
-          <i class="swatch is-failure" />a failed request
-        </li>
-        <li>Figures are of the last {statisticsMs / 1000} s</li>
-      </ul>
+      <Legend labels={legend} note={`Figures are of the last ${statisticsMs / 1000} s`} />
       <Charts clients={clients} />
     </>
   );

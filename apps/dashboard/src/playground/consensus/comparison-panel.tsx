@@ -4,6 +4,7 @@ import { Figures } from '../../components/containers.js';
 import { formatCount } from '../../formatting.js';
 import { protocols } from '../../viewer/protocols.js';
 import type { View } from '../../viewer/trace.js';
+import { Legend } from '../legend.js';
 import { type Summary, summarize } from './comparison.js';
 import { faultScripts } from './fault-scripts.js';
 import { formatLink, openAt, openLink, type Scene } from './scene.js';
@@ -57,14 +58,7 @@ export function ComparisonPanel(properties: ComparisonProperties) {
           <EngineColumn key={run.script.engine} {...properties} run={run} />
         ))}
       </div>
-      <ul class="legend">
-        {Object.entries(legend).map(([kind, text]) => (
-          <li key={kind}>
-            <i class={`swatch is-${kind}`} />
-            {text}
-          </li>
-        ))}
-      </ul>
+      <Legend labels={legend} />
     </section>
   );
 }
