@@ -362,6 +362,13 @@ describe('faults', () => {
       page.getByLabel(`Weight of ${id}`).locator('option').first().textContent();
     expect([await lowestWeight('w1'), await lowestWeight('w2')]).toEqual(['0', '1']);
     await page.getByText('18 delivered, 1 of them wrongly').waitFor();
+    const warning = page.getByRole('alert').getByText('Every request fails');
+    expect(await warning.count()).toBe(0);
+    gateway.workers = {
+      ...common,
+      workers: [worker('w1', 'running', [], 0), worker('w2', 'stopped', [], 0)],
+    };
+    await warning.waitFor();
     expect(await accessibilityProblems(page)).toEqual([]);
   });
 

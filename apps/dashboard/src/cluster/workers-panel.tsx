@@ -39,6 +39,8 @@ export function WorkersPanel({ document: polled, control }: WorkersProperties) {
   const document = { ...polled, balancing: control.balancing ?? polled.balancing };
   const { service, schedule, workers, runs, failures } = document;
   const listed = workers.filter(({ addresses }) => addresses.length > 0).length;
+  const running = workers.filter(({ process }) => process.state !== 'stopped');
+  const isDrained = running.length > 0 && running.every(({ id }) => document.balancing.weights[id] === 0);
   const note = [
     `${listed} of ${workers.length} registered for "${service}"`,
     `the cron job "${schedule}" has run ${formatAmount(runs, 'time', 'times')}`,
@@ -47,6 +49,12 @@ export function WorkersPanel({ document: polled, control }: WorkersProperties) {
   return (
     <Panel name="workers" title="Workers" note={note.join(' · ')}>
       <Strategies document={document} control={control} />
+      {isDrained && (
+        <p class="refusal" role="alert">
+          Every request fails: a worker with the weight 0 gets no requests, even if all others are down.
+          Restart a worker, or raise the weight of one that runs.
+        </p>
+      )}
       <ul class="workers">
         {workers.map((worker) => (
           <Worker key={worker.id} worker={worker} document={document} control={control} />
