@@ -1,6 +1,14 @@
 // Checks a page with axe: the rules of WCAG 2.2 at level AA, and axe's best practices.
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
+import { expect } from 'vitest';
+
+/** Asserts that the page has no serious violations, and does not scroll horizontally. */
+export async function expectAccessible(page: Page): Promise<void> {
+  await page.evaluate(() => scrollTo(0, 0));
+  expect(await accessibilityProblems(page)).toEqual([]);
+  expect(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)).toBe(0);
+}
 
 /** Returns the serious and critical violations, one line for each element. */
 export async function accessibilityProblems(page: Page): Promise<readonly string[]> {

@@ -3,34 +3,19 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { skipWithout } from '@synod/testing/processes';
-import type { Browser, Locator, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeEach, expect, it } from 'vitest';
+import type { Locator, Page } from 'playwright-core';
+import { expect, it } from 'vitest';
 import { partTitles } from '../src/playground/parts.js';
-import { accessibilityProblems } from './accessibility.js';
-import { launchBrowser } from './browser.js';
-import { FakeGateway } from './fake-gateway.js';
+import { expectAccessible } from './accessibility.js';
+import { sharePage } from './shared-page.js';
 
 const site = fileURLToPath(new URL('../../../docs/.vitepress/dist', import.meta.url));
-const gateway = new FakeGateway();
-const errors: string[] = [];
-let browser: Browser;
 let page: Page;
 let url: string;
 
-beforeEach(async (context) => {
-  if (browser !== undefined) return;
-  browser = await launchBrowser(context);
-  url = await gateway.start();
-  page = await browser.newPage({ viewport: { width: 360, height: 900 } });
-  page.on('pageerror', ({ message }) => errors.push(message));
-  page.on('console', (line) => line.text().includes('Content Security Policy') && errors.push(line.text()));
-});
-
-afterEach(() => expect(errors.splice(0)).toEqual([]));
-
-afterAll(async () => {
-  await browser?.close();
-  await gateway.stop();
+sharePage({ viewport: { width: 360, height: 900 } }, (opened, address) => {
+  page = opened;
+  url = address;
 });
 
 const press = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).press('Enter');
@@ -54,12 +39,6 @@ async function open(address: string, reducedMotion: 'reduce' | 'no-preference' =
   await page.locator('.introduction').waitFor();
 }
 
-async function expectAccessible(): Promise<void> {
-  await page.evaluate(() => scrollTo(0, 0));
-  expect(await accessibilityProblems(page)).toEqual([]);
-  expect(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)).toBe(0);
-}
-
 async function skipTenSeconds(): Promise<void> {
   await press('Skip 5 s');
   await press('Skip 5 s');
@@ -78,7 +57,7 @@ it('compares Raft and Multi-Paxos under a script, and under the faults that the 
   await press('Step through Multi-Paxos');
   expect(await page.locator('[data-state=leader]').getAttribute('data-node')).toBe('n3');
   await page.waitForURL(/#consensus\?engine=paxos&nodes=5/);
-  await expectAccessible();
+  await expectAccessible(page);
 });
 
 it('keeps the script during a visit to another part', async () => {
@@ -116,7 +95,7 @@ it('shows which checksum detects which damage', async () => {
   expect(await verdicts()).toBe('misses,detects');
   await page.getByLabel('Prime').selectOption('7');
   await page.getByText('Sum modulo 7: misses').waitFor();
-  await expectAccessible();
+  await expectAccessible(page);
 });
 
 it('follows the rate, delay and loss of the link, and starts again with the same picture', async () => {
@@ -132,7 +111,7 @@ it('follows the rate, delay and loss of the link, and starts again with the same
   expect(await goodput()).toBeGreaterThan(8);
   expect(await figure('Link', 'Round trip')).toBeLessThan(200);
   expect(await figure('Link', 'Packets lost')).toBe(lost);
-  await expectAccessible();
+  await expectAccessible(page);
   await press('Reset');
   expect(await picture()).toEqual(first);
 });
@@ -154,7 +133,7 @@ it('shows the shares and errors of each strategy, as the servers change', async 
     expect.stringMatching(/C1[45] %/),
     expect.stringMatching(/D1[45] %/),
   ]);
-  await expectAccessible();
+  await expectAccessible(page);
 });
 
 it('plays at once unless motion is reduced, and requests no frames when paused or left', async () => {

@@ -1,41 +1,23 @@
 // Tests the viewer in Chromium, in the playground and with recordings. SYNOD_LONG adds Multi-Paxos, all lessons and a long recording.
-import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { Page } from 'playwright-core';
+import { describe, expect, it } from 'vitest';
 import { lessons } from '../src/playground/consensus/lessons.js';
 import type { RecordingFile } from '../src/recordings/load-recording.js';
-import { accessibilityProblems } from './accessibility.js';
-import { launchBrowser } from './browser.js';
-import { FakeGateway } from './fake-gateway.js';
+import { expectAccessible } from './accessibility.js';
 import { sampleRecording } from './sample-recording.js';
+import { sharePage } from './shared-page.js';
 
 const isLong = process.env.SYNOD_LONG !== undefined;
-const gateway = new FakeGateway();
-const errors: string[] = [];
-let browser: Browser;
 let page: Page;
 let url: string;
 
-beforeEach(async (context) => {
-  if (browser !== undefined) return;
-  browser = await launchBrowser(context);
-  url = await gateway.start();
-  page = await browser.newPage({
-    reducedMotion: 'reduce',
-    permissions: ['clipboard-read', 'clipboard-write'],
-  });
-  page.on('pageerror', ({ message }) => errors.push(message));
-  page.on(
-    'console',
-    (message) => message.text().includes('Content Security Policy') && errors.push(message.text()),
-  );
-});
-
-afterEach(() => expect(errors.splice(0)).toEqual([]));
-
-afterAll(async () => {
-  await browser?.close();
-  await gateway.stop();
-});
+sharePage(
+  { reducedMotion: 'reduce', permissions: ['clipboard-read', 'clipboard-write'] },
+  (opened, address) => {
+    page = opened;
+    url = address;
+  },
+);
 
 const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).first();
 const click = (name: string | RegExp) => button(name).click();
@@ -60,12 +42,6 @@ async function chooseFiles(files: readonly RecordingFile[]): Promise<void> {
       buffer: Buffer.from(bytes),
     })),
   );
-}
-
-async function expectAccessible(): Promise<void> {
-  await page.evaluate(() => scrollTo(0, 0));
-  expect(await accessibilityProblems(page)).toEqual([]);
-  expect(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)).toBe(0);
 }
 
 describe.each(isLong ? (['raft', 'paxos'] as const) : (['raft'] as const))('%s', (engine) => {
@@ -135,7 +111,7 @@ describe.each(isLong ? (['raft', 'paxos'] as const) : (['raft'] as const))('%s',
       await click(name);
       await expectStep(text);
     }
-    await expectAccessible();
+    await expectAccessible(page);
     await click('Copy link');
     await button('Copied').waitFor();
     const link = await page.evaluate(() => navigator.clipboard.readText());
@@ -181,7 +157,7 @@ describe.each(isLong ? (['raft', 'paxos'] as const) : (['raft'] as const))('%s',
       }
       await click('Back');
       expect(await page.locator('.is-lesson p').textContent()).toBe(sentences.at(-2));
-      await expectAccessible();
+      await expectAccessible(page);
     },
   );
 
@@ -217,7 +193,7 @@ describe.each(isLong ? (['raft', 'paxos'] as const) : (['raft'] as const))('%s',
     await expectStep(/votes for n1|promises ballot/);
     await click('Go to the difference');
     await expectStep('n2 has applied the log up to index 6');
-    await expectAccessible();
+    await expectAccessible(page);
   });
 
   it.runIf(isLong)(
