@@ -72,8 +72,6 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
   #engine: ConsensusEngine<EngineMessage>;
   readonly #createEngine: RecoveredNode<Result>['createEngine'];
   readonly #codec: MessageCodec<EngineMessage>;
-  /** The saves in flight. */
-  readonly #writes = new Set<DurableWrite>();
   readonly #ticker: Ticker;
   readonly #periodic = new Set<{ readonly ticks: number; readonly run: () => void }>();
   #ticks = 0;
@@ -154,10 +152,11 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
    */
   #isStalled(): boolean {
     const { saves, progress } = this.parts;
-    if (saves.inFlight >= this.#limits.savesInFlightMax || progress.mustStopLeading) return true;
+    if (saves.inFlight.size >= this.#limits.savesInFlightMax || progress.mustStopLeading) return true;
     if (this.#storage.space?.isFull !== true) return false;
     let bytes = 0;
-    for (const { entries } of this.#writes) for (const { data } of entries) bytes += entryBytes(data.length);
+    for (const { entries } of saves.inFlight)
+      for (const { data } of entries) bytes += entryBytes(data.length);
     return bytes >= heldBytesMax;
   }
 
@@ -213,21 +212,20 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
       () => this.#saved(write, startedMs),
       (cause: unknown) => {
         lifecycle.fail(cause);
-        saves.inFlight = 0;
+        saves.inFlight.clear();
         this.#savesEnded.resolve();
       },
     );
-    saves.inFlight++;
-    this.#writes.add(write);
+    saves.inFlight.add(write);
   }
 
   #saved(write: DurableWrite, startedMs: number): void {
     const { saves, lifecycle, driver } = this.parts;
     const { entries, receipt } = write;
-    this.#writes.delete(write);
     // The storage failed while this save was in flight.
-    if (saves.inFlight === 0) return;
-    if (--saves.inFlight === 0 && !lifecycle.isRunning) this.#savesEnded.resolve();
+    if (!saves.inFlight.has(write)) return;
+    saves.inFlight.delete(write);
+    if (saves.inFlight.size === 0 && !lifecycle.isRunning) this.#savesEnded.resolve();
     saves.completed++;
     saves.entries += entries.length;
     const durationMs = this.#clock.now() - startedMs;
@@ -476,7 +474,7 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
   /** Waits for the work in flight, and closes the transport and then the storage. */
   async close(drainMs: number): Promise<void> {
     const { saves, diskSpace, lifecycle, writeCounts } = this.parts;
-    if (saves.inFlight === 0) this.#savesEnded.resolve();
+    if (saves.inFlight.size === 0) this.#savesEnded.resolve();
     const idle = Promise.all([this.#partsStopped, this.#savesEnded.promise]);
     // Saves that wait for disk space would keep the node open forever. Closing the storage rejects them.
     await diskSpace.doneOrFull(idle);

@@ -152,7 +152,7 @@ function createLoopParts<Result>(
 ) {
   const { storage, transport, clock } = platform;
   const { id, limits, tickMs, codec } = node;
-  const saves: SaveCounts = { inFlight: 0, completed: 0, entries: 0 };
+  const saves: SaveCounts = { inFlight: new Set(), completed: 0, entries: 0 };
   const outbox = new PeerOutbox({ limits, codec, transport, driver });
   const diskSpace = new DiskSpaceWatch({
     id,

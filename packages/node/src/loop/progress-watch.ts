@@ -6,7 +6,7 @@
  * idle node requests one itself. Times are counted in ticks, so a pause of the process does not count.
  */
 
-import { type NodeId, type NodeStorage, votersOf } from '@synod/core';
+import { type DurableWrite, type NodeId, type NodeStorage, votersOf } from '@synod/core';
 import type { Reads } from '../calls/reads.js';
 import type { AppliedState } from '../replica/applied-state.js';
 import type { EngineDriver } from '../replica/engine-driver.js';
@@ -25,7 +25,7 @@ interface Dependencies {
 
 /** The saves of the log, as the loop counts them. */
 export interface SaveCounts {
-  inFlight: number;
+  readonly inFlight: Set<DurableWrite>;
   completed: number;
   /** Number of entries in the completed saves. */
   entries: number;
@@ -90,7 +90,7 @@ export class ProgressWatch {
     const sinceMs = this.#sinceMs;
     // A full disk and a diverged state have their own errors. A long command is progress, although barriers wait for it.
     const waitsForDisk =
-      saves.inFlight > 0 && saves.completed === seen.saves && storage.space?.isFull !== true;
+      saves.inFlight.size > 0 && saves.completed === seen.saves && storage.space?.isFull !== true;
     const isExcused = applied.longCommand !== undefined || applied.divergence !== undefined;
     sinceMs.save = waitsForDisk ? sinceMs.save + tickMs : 0;
     sinceMs.barrier = reads.completedBarriers === seen.barriers && !isExcused ? sinceMs.barrier + tickMs : 0;

@@ -118,7 +118,7 @@ export function statusOf(parts: NodeParts, { storage, transport }: Platform): Lo
     snapshotFailure: parts.taker.failure,
     pendingProposals: parts.proposals.pending,
     pendingReads: parts.reads.pending,
-    savesInFlight: parts.saves.inFlight,
+    savesInFlight: parts.saves.inFlight.size,
     receivingSnapshotFrom: parts.receiver.peer,
     founders: incarnations.search === undefined ? incarnations.identity.founders : [],
     wantedVoters: parts.wanted.status(),
