@@ -161,14 +161,18 @@ function answerRequests(
   };
   network.onJoin((request) =>
     answer(request).catch((error: unknown) => {
-      // The sender ends at this answer, perhaps before any handshake could show the diagnosis that its disk is lost.
-      if (request.type !== 'describe' && isSynodError(error) && error.code === 'INCARNATION_LOST') {
-        const refusal = { code: error.code, reason: error.message } as const;
-        events.emit({ type: 'peerRefused', peer: request.id, refusal });
-      }
+      if (request.type !== 'describe') reportRefusal(events, request.id, error);
       throw error;
     }),
   );
+}
+
+/** Reports a refusal that an operator must act on. The sender may end at this answer, so that no handshake ever shows it. */
+function reportRefusal(events: EventStream, peer: NodeId, error: unknown): void {
+  if (!isSynodError(error)) return;
+  const { code, message: reason } = error;
+  if (code === 'INCARNATION_LOST' || code === 'WRONG_EPOCH' || code === 'WRONG_ADDRESS')
+    events.emit({ type: 'peerRefused', peer, refusal: { code, reason } });
 }
 
 /** Records the address of a node that may have moved. If its disk is an older copy, makes way for the original. */

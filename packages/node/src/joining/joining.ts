@@ -235,6 +235,7 @@ function couldLeadWithoutLog(id: NodeId, { founders, members }: MemberList): boo
   return founders.includes(id) && members.every((member) => member.id !== id);
 }
 
-function refused(code: string, message: string): SynodError {
+/** Creates the error with which a node refuses the request of another node. */
+export function refused(code: string, message: string): SynodError {
   return new SynodError({ code, message });
 }

@@ -13,7 +13,6 @@
 
 import {
   type Clock,
-  type HelloRefusal,
   isSynodError,
   type NodeId,
   type NodeStorage,
@@ -37,7 +36,7 @@ import type { EngineDriver } from '../replica/engine-driver.js';
 import type { Lifecycle } from '../replica/lifecycle.js';
 import { describeRemoval, type PeerProblems } from '../status/waiting-report.js';
 import { sleep } from '../tasks/sleep.js';
-import { checkSender, joinAddress } from './joining.js';
+import { checkSender, joinAddress, refused } from './joining.js';
 
 interface Dependencies {
   readonly id: NodeId;
@@ -87,7 +86,7 @@ export class Probes {
     parseNodeId(id, 'id');
     const refusal = epochRefusal(incarnations.identity, probe);
     this.#checkOwnDisk(probe, refusal === undefined);
-    if (refusal !== undefined) throw this.#refuse(id, refusal);
+    if (refusal !== undefined) throw refused(refusal.code, refusal.reason);
     const known = checkSender(this.#node, probe);
     const isMember = known.members.some((each) => each.id === id);
     const isGone = index !== undefined && index < known.index && !isMember;
@@ -97,16 +96,10 @@ export class Probes {
     if (isHeard && !transport.connected().includes(id)) this.#addresses.introduce(id, parseUrls(urls, id));
     // Only the node with the smaller id connects, so the other one would never be told in a handshake.
     const wrongAddress = peerAddresses.refusal(id, parseUrls({ peer: address }, id).peer);
-    if (wrongAddress !== undefined) throw this.#refuse(id, wrongAddress);
+    if (wrongAddress !== undefined) throw refused(wrongAddress.code, wrongAddress.reason);
     if (receiver === undefined) return { ...known, running: this.#addresses.running() };
     if (receiver.id === this.#deps.id) return known;
     throw new SynodError({ code: 'WRONG_NODE', message: `this is ${this.#deps.id}, not ${receiver.id}` });
-  }
-
-  /** Reports a refusal, and returns it as an error. */
-  #refuse(peer: NodeId, refusal: HelloRefusal): SynodError {
-    this.#deps.events.emit({ type: 'peerRefused', peer, refusal });
-    return new SynodError({ code: refusal.code, message: refusal.reason });
   }
 
   /** Whether this node leads or is connected to its leader. It then learns all members and addresses from the log. */
