@@ -50,7 +50,7 @@ export const nodeSettings = {
   /** Number of applied log entries between snapshots. */
   snapshotEntries: integer(10_000, [1], { etcd: 'snapshot-count', etcdSyntax: 'count' }),
   /** Growth of the log after which a snapshot is taken, in bytes, however few entries it has gained. */
-  snapshotBytes: integer(64 * mebibyte, [1]),
+  snapshotBytes: integer(16 * mebibyte, [1]),
   /** Number of log entries to keep although a snapshot covers them. They serve followers that are slightly behind. */
   retainedEntries: integer(5000, [0], { etcd: 'snapshot-catchup-entries' }),
   /** Directory to which this node writes backups at an interval. It belongs on another disk than the data. */
