@@ -12,6 +12,8 @@ import { measureFailover } from './failover.js';
 import type { BenchOptions } from './harness.js';
 import { balancer } from './packages/balancer.js';
 import { type Comparison, compare } from './packages/comparison.js';
+import { core } from './packages/core.js';
+import { paxos, raft } from './packages/engines.js';
 import { compareEtcdClients, etcd3Peer } from './packages/etcd-client.js';
 import { integrity } from './packages/integrity.js';
 import { calls } from './packages/typed-calls.js';
@@ -58,6 +60,9 @@ const parts: Readonly<Record<string, Part>> = {
     title: 'Transport: messages in one direction between two processes, over loopback',
     measure: async (options) => [await measureTransport(options)],
   },
+  core: withPeers('core', core),
+  raft: withPeers('raft', raft),
+  paxos: withPeers('paxos', paxos),
   calls: withPeers('transport-ws', calls),
   integrity: withPeers('integrity', integrity),
   balancer: withPeers('balancer', balancer),

@@ -36,7 +36,7 @@ export class InMemoryCluster {
   /** Number of commands that each node has applied, without those that are still in its `applied` list. */
   readonly #counted = new Map<NodeId, number>();
 
-  constructor({ create, codec }: EngineChoice<EngineMessage>) {
+  constructor({ create, codec }: Pick<EngineChoice<EngineMessage>, 'create' | 'codec'>) {
     const disks = { n1: this.disk, n2: this.disk, n3: this.disk };
     this.#cluster = new SteppedCluster({ create, codec, disks, checks: false });
     this.#leader = this.#cluster.node('n1');

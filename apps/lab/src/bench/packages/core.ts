@@ -1,0 +1,45 @@
+/** Compares the binary codec of `@synod/core` with its peer. */
+import { ByteReader, ByteWriter } from '@synod/core';
+import { type Comparison, repeating } from './comparison.js';
+
+interface Protobuf {
+  readonly Writer: {
+    create(): Record<'uint32' | 'string' | 'bytes', (value: unknown) => void> & { finish(): Uint8Array };
+  };
+  readonly Reader: { create(bytes: Uint8Array): Record<'uint32' | 'string' | 'bytes', () => unknown> };
+}
+
+/** The peer is the writer and reader of protobuf.js, used without a schema. */
+export const core: Comparison = {
+  peers: ['protobufjs@8.8.1'],
+  imports: [
+    ['@synod/core', 'ByteWriter, ByteReader'],
+    ['protobufjs/minimal', 'Writer, Reader'],
+  ],
+  jobs(loadPeer) {
+    const { Writer, Reader }: Protobuf = loadPeer('protobufjs/minimal');
+    const data = new Uint8Array(64);
+    const ours = () => {
+      const writer = new ByteWriter();
+      writer.varint(1_000_000);
+      writer.string('node-1');
+      writer.bytes(data);
+      const reader = new ByteReader(writer.take());
+      return [reader.varint(), reader.string(), reader.bytes()];
+    };
+    const theirs = () => {
+      const writer = Writer.create();
+      writer.uint32(1_000_000);
+      writer.string('node-1');
+      writer.bytes(data);
+      const reader = Reader.create(writer.finish());
+      return [reader.uint32(), reader.string(), reader.bytes()];
+    };
+    return {
+      'write and read a number, a name and 64 bytes': {
+        '@synod/core': repeating(ours),
+        protobufjs: repeating(theirs),
+      },
+    };
+  },
+};
