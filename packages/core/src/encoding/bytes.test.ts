@@ -15,3 +15,15 @@ it('lets a writer grow beyond its array without overwriting the next one', () =>
   for (const byte of [1, 2, 3]) writer.u8(byte);
   expect([...writer.take(), ...next]).toEqual([1, 2, 3, 0, 0]);
 });
+
+it.each([64, 65])('copies %i bytes out of a writer that was given a Buffer', (length) => {
+  const writer = new ByteWriter(Buffer.alloc(100));
+  writer.raw(new Uint8Array(length));
+  const copy = writer.copy();
+  writer.patchU32(0, 7);
+  expect([...copy]).toEqual(Array(length).fill(0));
+});
+
+it.each([-1, '16', null, { capacity: 16 }, new ArrayBuffer(16)])('refuses the capacity %j', (capacity) => {
+  expect(() => new ByteWriter(capacity as number)).toThrow('it must be a number of bytes, or a Uint8Array');
+});

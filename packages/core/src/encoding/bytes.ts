@@ -4,8 +4,9 @@
  * remaining bytes before it reads or allocates anything, so a malicious peer cannot cause large allocations with a
  * short message.
  */
-import { parseBytes, parseInteger, parseString } from '../checks/arguments.js';
-import { DecodeError } from '../errors.js';
+import { isBytes, parseBytes, parseInteger, parseString } from '../checks/arguments.js';
+import { describeValue } from '../checks/describe-value.js';
+import { DecodeError, InvalidArgumentError } from '../errors.js';
 
 /**
  * Bytes that Synod returns: a `Uint8Array<ArrayBuffer>`, which `Blob`, `fetch` and WebCrypto accept. A view into bytes
@@ -40,6 +41,10 @@ export class ByteWriter {
 
   /** @param capacity - Initial size of the buffer in bytes, or the initial buffer. The buffer grows as needed. */
   constructor(capacity: number | Uint8Array = 256) {
+    if (typeof capacity === 'number' ? capacity < 0 : !isBytes(capacity))
+      throw new InvalidArgumentError(
+        `capacity is ${describeValue(capacity)}: it must be a number of bytes, or a Uint8Array to write into`,
+      );
     this.#buffer = typeof capacity === 'number' ? new Uint8Array(capacity) : (capacity as Bytes);
   }
 
@@ -94,7 +99,7 @@ export class ByteWriter {
     this.#buffer[this.#length++] = rest;
   }
 
-  /** Writes a boolean as one byte, 1 or 0. */
+  /** Writes a boolean as one byte, 1 or 0. Other values are not refused, but converted as by `Boolean`. */
   boolean(value: boolean): void {
     this.u8(value ? 1 : 0);
   }
@@ -169,7 +174,8 @@ export class ByteWriter {
   /** Returns a copy of the written bytes. */
   copy(): Bytes {
     const length = this.#length;
-    if (length > 64) return this.#buffer.slice(0, length);
+    // The initial buffer may be a Node.js Buffer, whose own slice() does not copy.
+    if (length > 64) return Uint8Array.prototype.slice.call(this.#buffer, 0, length);
     // Short arrays are allocated on the heap, and a loop fills them faster than slice().
     const copy = new Uint8Array(length);
     for (let position = 0; position < length; position++) copy[position] = this.#buffer[position] ?? 0;
