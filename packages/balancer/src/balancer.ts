@@ -3,7 +3,7 @@
  * that a strategy only has to choose. It does no I/O and has no clock.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseFunctions, parseKnown, parseObject } from '@synod/core/toolkit';
+import { describeValue, parseFunctions, parseKnown, parseObject, parseString } from '@synod/core/toolkit';
 import { type Endpoint, type EndpointStatus, noSlot, type Slot } from './endpoint.js';
 import { EndpointHealth } from './health/endpoint-health.js';
 import type { Health } from './health/health.js';
@@ -108,11 +108,12 @@ export class Balancer<E extends Endpoint = Endpoint> {
    * @param context - Time, and what the strategy may need to know about the request, such as its key.
    * @param reused - A finished pick to reuse, which avoids an allocation. Default: a new one.
    * @returns The pick, which must be ended with {@link done}; or the reason why no endpoint can be picked.
-   * @throws InvalidArgumentError when `key` or `excluded` has the wrong type, or the strategy returned an invalid slot.
+   * @throws InvalidArgumentError when `key`, `excluded` or `reused` has the wrong type, or the strategy returned an invalid slot.
    * Exceptions of a custom strategy or health policy are passed on. In each case nothing counts as in flight.
    */
   pick(context: PickContext, reused?: Pick<E>): Pick<E> | NoEndpoint {
     checkContext(parseObject(context, 'context'));
+    if (reused !== undefined) checkPick(reused);
     const nowMs = this.#clock.lenientAt(context.nowMs);
     this.#health?.advance(nowMs);
     const slot = this.#choose(context, nowMs);
@@ -239,8 +240,11 @@ function checkContext({ key, excluded }: PickContext): void {
     throw new InvalidArgumentError(
       `the key of a request is ${describeValue(key)}: it must be a string or a number`,
     );
-  if (excluded !== undefined && !Array.isArray(excluded))
+  if (excluded === undefined) return;
+  if (!Array.isArray(excluded))
     throw new InvalidArgumentError(`excluded is ${describeValue(excluded)}: it must be an array of ids`);
+  // An endpoint in place of its id would exclude nothing, and the retry could go to the same endpoint.
+  for (const id of excluded) parseString(id, 'an id in excluded');
 }
 
 function latencyOf(pick: Pick, { latencyMs }: Outcome, nowMs: number): number {

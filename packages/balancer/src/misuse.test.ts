@@ -134,6 +134,8 @@ describe('values of the wrong type', () => {
     ['an endpoint is null', () => balancer.update(untyped([null]))],
     ['the key of a request is an object', () => balancer.pick({ nowMs: 0, key: untyped({}) })],
     ['excluded is "a": it must be an array', () => balancer.pick({ nowMs: 0, excluded: untyped('a') })],
+    ['an id in excluded is an object', () => balancer.pick({ nowMs: 0, excluded: untyped(endpoints) })],
+    ['pick is an object', () => balancer.pick({ nowMs: 0 }, untyped({ key: 'a' }))],
     [
       'strategy is null',
       () => new Balancer<Endpoint>(untyped<BalancerOptions>({ endpoints, strategy: null })),
