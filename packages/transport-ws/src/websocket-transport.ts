@@ -447,6 +447,9 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     if (by === 'us') this.#counters.refusals[refusal.code]++;
     else this.#counters.refusedByPeers++;
     this.#settings.onEvent({ type: 'refused', by, peer, remote: connection.remote, refusal });
+    // The id is only claimed, so it changes nothing but the text that explains why this peer is not connected.
+    if (by === 'us' && link === undefined && peer !== undefined)
+      this.#links.get(peer)?.noteRefused(connection.remote, refusal);
     // Ignore refusals sent by unauthenticated clients, which could claim to be a peer. Pass a refusal on only if the
     // other end sent a valid hello, or if this node opened the connection.
     if (by === 'peer' && link !== undefined && this.#closing === undefined) {

@@ -54,6 +54,9 @@ describe('without the token', () => {
       expect(a.transport.stats().refusedByPeers).toBeGreaterThan(0);
       expect(b.recorder.all('admit')).toEqual([]);
       expect(a.recorder.all('admit')).toEqual([]);
+      await expect(b.transport.call('a', 'any', bytesOf(''))).rejects.toThrow(
+        /refused a connection from 127\.0\.0\.1.*configure the same token/,
+      );
       await closeNodes();
     }
   });

@@ -244,6 +244,12 @@ export class PeerLink {
     this.#settings.onEvent({ type: 'retrying', peer: this.peer, reason, code, delayMs });
   }
 
+  /** Records that this node has refused an incoming connection with the peer's id before its admission. */
+  noteRefused(remote: string, { reason }: HelloRefusal): void {
+    if (this.dials || this.connection !== undefined) return;
+    this.lastFailure = `refused a connection from ${remote}: ${reason}`;
+  }
+
   /** Records why a payload was dropped, or `undefined` if it was sent. The first of a run of drops causes an event. */
   recordDrop(lane: Lane, reason: DropReason | undefined): void {
     if (this.#dropping[lane] === reason) return;
