@@ -133,6 +133,7 @@ describe('priority tiers', () => {
   });
 
   it('rejects a factor below 1', () => {
+    expect(() => new PriorityTiers({ strategy: RoundRobin as never })).toThrow('() => new RoundRobin()');
     expect(() => new PriorityTiers({ random, strategy, overprovisioning: 0.9 })).toThrow(
       'overprovisioning is 0.9: it must be a number from 1 to 100',
     );

@@ -5,7 +5,7 @@
  * remain after the earlier tiers, up to this limit. If all tiers together cannot take all requests, the load is divided
  * in proportion to what each can take.
  */
-import type { Random } from '@synod/core';
+import { InvalidArgumentError, type Random } from '@synod/core';
 import { parseFunction, parseFunctions, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
@@ -60,6 +60,10 @@ export class PriorityTiers implements Strategy {
     parseKnown(options, 'options', ['strategy', 'random', 'overprovisioning']);
     const { strategy, random, overprovisioning = 1.4 } = options;
     this.#createStrategy = parseFunction(strategy, 'strategy');
+    if (strategy.prototype?.choose !== undefined)
+      throw new InvalidArgumentError(
+        `strategy is the class ${strategy.name}: it must be a function that creates an instance, such as () => new ${strategy.name}()`,
+      );
     this.#first = parseFunctions(strategy(0), 'strategy(0)', ['update', 'choose']);
     this.name = `${this.#first.name} within tiers`;
     this.#random = randomOrDefault(random);

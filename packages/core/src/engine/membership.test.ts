@@ -129,6 +129,7 @@ describe('a membership', () => {
   it('with an unknown role is rejected, so that the encoding is unique', () => {
     const bytes = encode(createMembership(['n1', 'n2']));
     bytes[bytes.length - 2] = 7;
+    expect(() => readMembership(bytes as never)).toThrow(InvalidArgumentError);
     expect(() => readMembership(new ByteReader(bytes))).toThrow(/the byte is 7: a boolean must be 0 or 1/);
   });
 });

@@ -1,5 +1,5 @@
 /** The members of a group: voters decide, learners only receive the log. Stored in entries and snapshots. */
-import { parseArray, parseInteger, parseObject } from '../checks/arguments.js';
+import { parseArray, parseFunctions, parseInteger, parseObject } from '../checks/arguments.js';
 import { describeValue } from '../checks/describe-value.js';
 import type { ByteReader, ByteWriter } from '../encoding/bytes.js';
 import { DecodeError, InvalidArgumentError } from '../errors.js';
@@ -198,7 +198,7 @@ function checkIds(ids: readonly NodeId[], what: string): void {
 
 /** Writes a membership in the format of entries, snapshots and messages. */
 export function writeMembership(writer: ByteWriter, membership: Membership): void {
-  parseObject(writer, 'writer');
+  parseFunctions(writer, 'writer', ['varint']);
   parseObject(membership, 'membership');
   const { members, ordinalMax, listedVoters } = membership;
   const isExtended =
@@ -231,7 +231,7 @@ function writeIds(writer: ByteWriter, ids: readonly NodeId[]): void {
  * @throws {@link DecodeError} when the bytes are not a valid membership.
  */
 export function readMembership(reader: ByteReader): Membership {
-  parseObject(reader, 'reader');
+  parseFunctions(reader, 'reader', ['count']);
   const members: Member[] = [];
   let count = reader.count(membersMax, 'members');
   const isExtended = count === 0;
