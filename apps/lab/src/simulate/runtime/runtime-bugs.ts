@@ -26,8 +26,8 @@ const inStore = bugsIn<typeof import('@synod/etcd-server/internal')>(
 const bugs: readonly PlantedBug[] = [
   inNode('send-before-save', 'passes the receipt of a save before the save is durable', {
     file: 'node/loop/node-loop.ts',
-    from: 'this.#writes.add(write);',
-    to: "this.parts.driver.step({ type: 'saved', receipt: write.receipt });",
+    from: 'saves.inFlight.add(write);',
+    to: "saves.inFlight.add(write); this.parts.driver.step({ type: 'saved', receipt: write.receipt });",
   }),
   inNode('read-before-apply', 'reports entries as applied when they are only queued, which releases reads', {
     file: 'node/loop/node-loop.ts',
