@@ -85,17 +85,24 @@ describe('a storage on the real disk', () => {
     await storage.close();
   });
 
-  it('syncs once for a hundred simultaneous saves, and rarely for saves that arrive during a sync', async () => {
-    const storage = await openWalDirectory(directory);
-    await Promise.all(Array.from({ length: 100 }, (_, index) => storage.save(writeOf([entryOf(index + 1)]))));
-    expect(storage.stats().syncs).toBe(1);
-    await Promise.all(
-      Array.from({ length: 100 }, async (_, index) => {
-        for (let turn = index % 3; turn > 0; turn--) await new Promise((resolve) => setImmediate(resolve));
-        await storage.save(writeOf([entryOf(index + 1)]));
-      }),
+  it('syncs once for a hundred simultaneous saves, and once for all saves that arrive during a sync', async () => {
+    const isHeld = sharedFlag();
+    onTestFinished(
+      await injectDiskFault(({ name }, [flag]) => (name === 'datasync' && flag ? 'hang' : undefined), isHeld),
     );
-    expect(storage.stats().syncs).toBeLessThanOrEqual(4);
+    const storage = await openWalDirectory(directory);
+    const save = (index: number) => storage.save(writeOf([entryOf(index)]));
+    await Promise.all(Array.from({ length: 100 }, (_, index) => save(index + 1)));
+    expect(storage.stats().syncs).toBe(1);
+    isHeld[0] = 1;
+    const saves = [save(101)];
+    for (let index = 102; index <= 200; index++) {
+      await new Promise((resolve) => setImmediate(resolve));
+      saves.push(save(index));
+    }
+    isHeld[0] = 0;
+    await Promise.all(saves);
+    expect(storage.stats().syncs).toBe(3);
     await storage.close();
   });
 
