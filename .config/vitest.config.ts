@@ -139,7 +139,9 @@ class SlowFilesFirst extends BaseSequencer {
 
 for (const file of essentials)
   if (!existsSync(root + file)) throw new Error(`the essential test ${file} does not exist: update the list`);
-// Tests connect to no other machine, and loading additional certificates takes 100 ms in each process that they start.
+// Loading additional certificates takes 100 ms in each process that a test starts. Only npm needs them, to reach its
+// registry through a proxy, so a test that installs packages gets their path under another name.
+process.env.SYNOD_REGISTRY_CA_CERTS ??= process.env.NODE_EXTRA_CA_CERTS ?? '';
 delete process.env.NODE_EXTRA_CA_CERTS;
 // For this process, which transforms every source file.
 setFlagsFromString('--no-turbo-inlining');

@@ -21,7 +21,8 @@ beforeAll(async () => {
   root = await temporaryDirectory('frameworks');
   fs.cpSync(new URL('../examples/frameworks', import.meta.url), root, { recursive: true });
   const install = ['npm', 'install', '--install-links', '--prefer-offline', '--no-audit', '--no-fund'];
-  await new Subprocess([...install, ...copyPackages('synod')], { cwd: root }).result();
+  const env = { NODE_EXTRA_CA_CERTS: process.env.SYNOD_REGISTRY_CA_CERTS };
+  await new Subprocess([...install, ...copyPackages('synod')], { cwd: root, env }).result();
   for (const file of ['nestjs/invoices.service.ts', 'nextjs/instrumentation.js', 'pm2/server.js'])
     edit(file, '0 3 * * *', '* * * * * *');
   const flags = '--strict --experimentalDecorators --emitDecoratorMetadata --module nodenext --skipLibCheck';
