@@ -71,7 +71,6 @@ export type { WantedVotersStatus } from './identity/wanted-voters.js';
 export type { MemberOptions, MemberService } from './members/member-service.js';
 export type { NodeOptions, NodeTiming, NodeTuning } from './node-options.js';
 export { openNode } from './open-node.js';
-export type { NodeState } from './replica/lifecycle.js';
 export { type EngineChoice, loadEngine } from './settings/engines.js';
 export type { NodeLimits } from './settings/limits.js';
 export type {
@@ -91,6 +90,7 @@ export type {
   StoreSettings,
 } from './settings/settings.js';
 export type { nodeSettings, programSettings, storeSettings } from './settings/table.js';
+export type { NodeState } from './shared-parts/lifecycle.js';
 export type { NodeCounters, NodeStatus } from './status/node-status.js';
 export { Scheduler, WorkQueue } from './tasks/scheduler.js';
 export { systemClock, systemDefer } from './tasks/system-clock.js';

@@ -1,17 +1,16 @@
 /** What the products share beyond the node itself. Not a public interface: it can change in any release. */
 
 export { ownerOnly, processTable, retryWhileInUse } from '@synod/storage-wal';
-export { type NodeCaller, withAdvice, withDirectory } from './application/advice.js';
-export { applicationOptionNames, prepareApplicationNode } from './application/application-node.js';
-export { simulated, simulatedParts } from './application/simulated-parts.js';
 export { firstNumberAfter } from './backup/first-number.js';
 export { limitCall } from './calls/limit-wait.js';
 export { isOverLimit } from './calls/retries.js';
 export * from './certificates/certificates-in-use.js';
 export { closePlatform } from './contracts/platform.js';
-export { applicationKind, describeKind, readMachineKind, storeKind } from './directory/machine-kind.js';
-export { checkAbsent, exists, syncDirectory, writeNewFile } from './directory/new-file.js';
-export { AnonymousConnections } from './flood-control/anonymous-connections.js';
+export { applicationKind, describeKind, readMachineKind, storeKind } from './data-directory/machine-kind.js';
+export { checkAbsent, exists, syncDirectory, writeNewFile } from './data-directory/new-file.js';
+export { epochsDiffer, recoveriesOf } from './identity/epoch.js';
+export { timingOf } from './node-options.js';
+export { AnonymousConnections } from './resource-limits/anonymous-connections.js';
 export {
   anonymousScheduler,
   anonymousTurn,
@@ -22,18 +21,14 @@ export {
   schedulerOf,
   spendCredit,
   tcpOf,
-} from './flood-control/paced-input.js';
-export { epochsDiffer, recoveriesOf } from './identity/epoch.js';
-export { timingOf } from './node-options.js';
-export { warn, warnOfLowMemory } from './process/node-warnings.js';
+} from './resource-limits/paced-input.js';
 export {
   descriptorLimit,
   heapLimit,
   memoryLimit,
   memoryShare,
   memoryUsage,
-} from './process/process-memory.js';
-export { formatBytes, formatDuration } from './process/units.js';
+} from './resource-limits/process-memory.js';
 export {
   checkEffects,
   kebabCase,
@@ -43,4 +38,9 @@ export {
   settingTable,
   spellSetting,
 } from './settings/settings.js';
+export { formatBytes, formatDuration } from './settings/units.js';
+export { type NodeCaller, withAdvice, withDirectory } from './system/advice.js';
+export { applicationOptionNames, prepareApplicationNode } from './system/application-node.js';
+export { warn, warnOfLowMemory } from './system/node-warnings.js';
+export { simulated, simulatedParts } from './system/simulated-parts.js';
 export { guarded } from './tasks/listener-warning.js';

@@ -4,9 +4,9 @@
  * @module system
  */
 
-export type { ApplicationOptions } from './application/application-node.js';
-export { type ClearMarkOptions, clearMark } from './directory/clear-mark.js';
-export { readMemberFile, writeMemberFile } from './directory/member-file.js';
-export { systemScheduler } from './flood-control/paced-input.js';
+export { type ClearMarkOptions, clearMark } from './data-directory/clear-mark.js';
+export { readMemberFile, writeMemberFile } from './data-directory/member-file.js';
+export { systemScheduler } from './resource-limits/paced-input.js';
+export type { ApplicationOptions } from './system/application-node.js';
 export { describeCluster, type PeerCredentials } from './system/join-route.js';
 export * from './system/system-platform.js';

@@ -11,7 +11,7 @@ import {
   type Transport,
 } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
-import { systemScheduler } from '../src/flood-control/paced-input.js';
+import { systemScheduler } from '../src/resource-limits/paced-input.js';
 import { type Limits, resolveLimits } from '../src/settings/limits.js';
 import { readSnapshotMessage } from '../src/snapshots/snapshot-messages.js';
 import { SnapshotReceiver } from '../src/snapshots/snapshot-receiver.js';

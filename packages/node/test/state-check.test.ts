@@ -2,8 +2,8 @@
 
 import { createMembership } from '@synod/core';
 import { describe, expect, it, vi } from 'vitest';
+import { StateCheck, writeStateMessage } from '../src/applying/state-check.js';
 import type { RuntimeEvent } from '../src/index.js';
-import { StateCheck, writeStateMessage } from '../src/state/state-check.js';
 import { add } from './counter.js';
 import { engineNames } from './engines.js';
 import { ids, Nodes, stop } from './nodes.js';

@@ -4,8 +4,8 @@ import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { parseFunctions, parseString } from '@synod/core/toolkit';
 import type { CallOptions } from '../calls/call-table.js';
 import type { RestorableMachine } from '../contracts/backup-hooks.js';
-import { checkKind } from '../directory/machine-kind.js';
-import { writeNewFile } from '../directory/new-file.js';
+import { checkKind } from '../data-directory/machine-kind.js';
+import { writeNewFile } from '../data-directory/new-file.js';
 import { limitTask } from '../tasks/limit-task.js';
 import { BackupDamagedError, type BackupHeader, BackupReader, type BackupSummary } from './backup-format.js';
 

@@ -5,7 +5,7 @@ import { createMembership } from '@synod/core';
 import { crc32c, sealFrame } from '@synod/integrity';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { partialSuffix } from '../directory/new-file.js';
+import { partialSuffix } from '../data-directory/new-file.js';
 import { writeBackupFile } from './backup-file.js';
 import { BackupDamagedError, type BackupHeader, BackupReader, backupBytes } from './backup-format.js';
 

@@ -32,7 +32,7 @@ import {
 } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
 import { crc32c, type FrameDamage, frameOverheadBytes, openFrame, sealFrame } from '@synod/integrity';
-import { storeKind } from '../directory/machine-kind.js';
+import { storeKind } from '../data-directory/machine-kind.js';
 
 /** Header of a backup. */
 export interface BackupHeader {

@@ -10,7 +10,7 @@ import { describeThrown } from '@synod/core/toolkit';
 import { ownerOnly, retryWhileInUse } from '@synod/storage-wal';
 import type { ClusterNode } from '../cluster-node.js';
 import type { BackupEvent, BackupSchedule } from '../contracts/platform.js';
-import { partialSuffix } from '../directory/new-file.js';
+import { partialSuffix } from '../data-directory/new-file.js';
 import { saveBackup } from './live-backup.js';
 
 /** Maximum time before a failed backup is repeated, in milliseconds. */

@@ -1,6 +1,6 @@
 /** Chooses the number from which a new epoch continues. */
 import { InvalidArgumentError, type LogIndex } from '@synod/core';
-import { warn } from '../process/node-warnings.js';
+import { warn } from '../system/node-warnings.js';
 
 /** No cluster applies this many commands in a millisecond. The numbers stay below 2^52 until the year 2112. */
 const numbersPerMs = 1000;

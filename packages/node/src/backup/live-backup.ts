@@ -5,7 +5,7 @@ import type { CallOptions } from '../calls/call-table.js';
 import { limitCall } from '../calls/limit-wait.js';
 import type { ClusterNode } from '../cluster-node.js';
 import type { CapturedState } from '../contracts/backup-hooks.js';
-import { checkAbsent } from '../directory/new-file.js';
+import { checkAbsent } from '../data-directory/new-file.js';
 import { typedSystemError } from '../tasks/system-errors.js';
 import { writeBackupFile } from './backup-file.js';
 import { type Backup, type BackupSummary, backupBytes } from './backup-format.js';

@@ -29,8 +29,8 @@ import {
 } from '@synod/storage-wal';
 import type { CallOptions } from '../calls/call-table.js';
 import type { RestorableMachine } from '../contracts/backup-hooks.js';
-import { writeMachineKind } from '../directory/machine-kind.js';
-import { checkAbsent, exists, syncDirectory } from '../directory/new-file.js';
+import { writeMachineKind } from '../data-directory/machine-kind.js';
+import { checkAbsent, exists, syncDirectory } from '../data-directory/new-file.js';
 import { seededEpochMark } from '../identity/epoch.js';
 import { limitTask } from '../tasks/limit-task.js';
 import { readBackup } from './backup-file.js';

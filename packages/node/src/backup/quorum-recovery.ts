@@ -33,10 +33,10 @@ import {
 } from '@synod/storage-wal';
 import type { CallOptions } from '../calls/call-table.js';
 import type { BackupHooks } from '../contracts/backup-hooks.js';
-import { checkKind, readMachineKind } from '../directory/machine-kind.js';
-import { readMemberFile, writeMemberFile } from '../directory/member-file.js';
-import { exists } from '../directory/new-file.js';
-import { systemScheduler } from '../flood-control/paced-input.js';
+import { checkKind, readMachineKind } from '../data-directory/machine-kind.js';
+import { readMemberFile, writeMemberFile } from '../data-directory/member-file.js';
+import { exists } from '../data-directory/new-file.js';
+import { systemScheduler } from '../resource-limits/paced-input.js';
 import { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { limitTask } from '../tasks/limit-task.js';
 import { firstNumberAfter } from './first-number.js';

@@ -31,8 +31,8 @@ import {
   refusalError,
   TimedOutError,
 } from '../contracts/errors.js';
-import { hasReserveFor } from '../disk/reserve.js';
 import type { Limits } from '../settings/limits.js';
+import { hasReserveFor } from '../storage-faults/reserve.js';
 import { type CallEnd, type CallOptions, CallTable } from './call-table.js';
 
 /** Options of {@link ClusterNode.submit}. */

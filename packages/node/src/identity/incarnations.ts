@@ -18,10 +18,10 @@ import {
 import { deferred } from '@synod/core/toolkit';
 import { DataLostError, IncarnationLostError } from '../contracts/errors.js';
 import type { EventStream } from '../contracts/events.js';
-import type { Marks } from '../disk/marks.js';
-import { isStorageFull } from '../disk/marks.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
-import type { Lifecycle } from '../replica/lifecycle.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
+import type { Marks } from '../storage-faults/marks.js';
+import { isStorageFull } from '../storage-faults/marks.js';
 import { Admission, answerHello, IncarnationCorrections } from './admission.js';
 import { completeEpoch, foundedEpoch } from './epoch.js';
 

@@ -4,7 +4,7 @@
  * hello, and accepts another one only if it has learned of the move from its options, its log or a probe.
  */
 import type { HelloRefusal, NodeId, PeerHello } from '@synod/core';
-import type { Marks } from '../disk/marks.js';
+import type { Marks } from '../storage-faults/marks.js';
 import type { AddressBook } from './address-book.js';
 
 const markName = 'peer-addresses';

@@ -11,7 +11,7 @@
 
 import { type HelloRefusal, InvalidArgumentError, type NodeId, type Transport, votersOf } from '@synod/core';
 import type { EventStream } from '../contracts/events.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import { epochRefusal } from './epoch.js';
 import {
   type IdentityMessage,

@@ -4,7 +4,7 @@
  */
 import { type NodeId, votersOf } from '@synod/core';
 import type { EventStream } from '../contracts/events.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { Incarnations } from './incarnations.js';
 import { listOf } from './stored-identity.js';
 

@@ -11,7 +11,7 @@
  * because their logs may differ at the same index and term. This also holds after an operator has cleared the mark `lost`.
  */
 import { type NodeId, type NodeStorage, type Random, SynodError, type Transport } from '@synod/core';
-import type { Marks } from '../disk/marks.js';
+import type { Marks } from '../storage-faults/marks.js';
 import { type WriteCount, writeIdentityMessage } from './identity-messages.js';
 import type { Incarnations } from './incarnations.js';
 

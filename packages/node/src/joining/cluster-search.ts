@@ -17,8 +17,8 @@ import type { Incarnations } from '../identity/incarnations.js';
 import type { PeerIdentities } from '../identity/peer-identities.js';
 import { listOf } from '../identity/stored-identity.js';
 import type { WantedVoters } from '../identity/wanted-voters.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
-import type { Lifecycle } from '../replica/lifecycle.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import { describeFailedRequest } from '../status/waiting-report.js';
 import { sleep } from '../tasks/sleep.js';
 

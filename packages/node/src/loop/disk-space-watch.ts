@@ -8,11 +8,11 @@
 import type { Clock, NodeId, NodeStorage, StorageSpace } from '@synod/core';
 import type { PeerCalls } from '../calls/peer-calls.js';
 import type { EventStream } from '../contracts/events.js';
-import { hasReserveFor } from '../disk/reserve.js';
-import type { AppliedState } from '../replica/applied-state.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
-import type { Lifecycle } from '../replica/lifecycle.js';
+import type { AppliedState } from '../shared-parts/applied-state.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
+import { hasReserveFor } from '../storage-faults/reserve.js';
 import { sleep } from '../tasks/sleep.js';
 
 interface Dependencies {

@@ -8,9 +8,9 @@ import type { Applied, ChangeOptions, Proposals, ProposeOptions } from '../calls
 import type { BoundedAnswer, BoundedReadOptions, ReadOptions, Reads } from '../calls/reads.js';
 import { NotAdmittedError } from '../contracts/errors.js';
 import type { Incarnations } from '../identity/incarnations.js';
-import type { AppliedState } from '../replica/applied-state.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
-import type { Lifecycle } from '../replica/lifecycle.js';
+import type { AppliedState } from '../shared-parts/applied-state.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
 
 interface Dependencies<Result> {

@@ -33,19 +33,19 @@ import {
   type TransportHandler,
 } from '@synod/core';
 import { deferred, entryBytes } from '@synod/core/toolkit';
+import { readStateMessage } from '../applying/state-check.js';
 import type { PeerCalls } from '../calls/peer-calls.js';
 import { ClosedError, ReplicaFailedError } from '../contracts/errors.js';
 import type { EventStream } from '../contracts/events.js';
 import { payloadKinds } from '../contracts/payloads.js';
 import type { Platform } from '../contracts/platform.js';
-import { hasReserveFor } from '../disk/reserve.js';
 import type { AddressBook } from '../identity/address-book.js';
 import { epochRefusal } from '../identity/epoch.js';
 import { readIdentityMessage } from '../identity/identity-messages.js';
 import { fingerprintOf } from '../identity/stored-identity.js';
 import type { Limits } from '../settings/limits.js';
 import { readSnapshotMessage } from '../snapshots/snapshot-messages.js';
-import { readStateMessage } from '../state/state-check.js';
+import { hasReserveFor } from '../storage-faults/reserve.js';
 import { guarded } from '../tasks/listener-warning.js';
 import { createParts, type NodeParts } from './node-parts.js';
 import type { RecoveredNode } from './recovery.js';

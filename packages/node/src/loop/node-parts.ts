@@ -3,31 +3,31 @@
  * refer to each other. None receives the loop.
  */
 
+import { Applier } from '../applying/applier.js';
+import { Divergence } from '../applying/divergence.js';
+import { StateCheck } from '../applying/state-check.js';
 import { LeaderWaits } from '../calls/leader-waits.js';
 import type { PeerCalls } from '../calls/peer-calls.js';
 import { Proposals } from '../calls/proposals.js';
 import { Reads } from '../calls/reads.js';
 import type { EventStream } from '../contracts/events.js';
 import type { Platform } from '../contracts/platform.js';
-import { Marks } from '../disk/marks.js';
-import { Repair } from '../disk/repair.js';
 import type { AddressBook } from '../identity/address-book.js';
 import { Incarnations } from '../identity/incarnations.js';
 import { PeerAddresses } from '../identity/peer-addresses.js';
 import { PeerIdentities } from '../identity/peer-identities.js';
 import { WantedVoters } from '../identity/wanted-voters.js';
 import { WriteCounts } from '../identity/write-counts.js';
-import { AppliedState } from '../replica/applied-state.js';
-import { EngineDriver } from '../replica/engine-driver.js';
-import { Lifecycle, type OnEnd } from '../replica/lifecycle.js';
+import { AppliedState } from '../shared-parts/applied-state.js';
+import { EngineDriver } from '../shared-parts/engine-driver.js';
+import { Lifecycle, type OnEnd } from '../shared-parts/lifecycle.js';
 import { SnapshotReceiver } from '../snapshots/snapshot-receiver.js';
 import { SnapshotScrubber } from '../snapshots/snapshot-scrubber.js';
 import { SnapshotSender } from '../snapshots/snapshot-sender.js';
 import { SnapshotStore } from '../snapshots/snapshot-store.js';
 import { SnapshotTaker } from '../snapshots/snapshot-taker.js';
-import { Applier } from '../state/applier.js';
-import { Divergence } from '../state/divergence.js';
-import { StateCheck } from '../state/state-check.js';
+import { Marks } from '../storage-faults/marks.js';
+import { Repair } from '../storage-faults/repair.js';
 import { DiskSpaceWatch } from './disk-space-watch.js';
 import { LocalCalls } from './local-calls.js';
 import { PeerOutbox } from './peer-outbox.js';

@@ -9,8 +9,8 @@ import {
   type Transport,
 } from '@synod/core';
 import { payloadKinds } from '../contracts/payloads.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
 import type { Limits } from '../settings/limits.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
 
 interface Dependencies {
   readonly limits: Limits;

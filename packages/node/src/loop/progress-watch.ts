@@ -8,8 +8,8 @@
 
 import { type DurableWrite, type NodeId, type NodeStorage, votersOf } from '@synod/core';
 import type { Reads } from '../calls/reads.js';
-import type { AppliedState } from '../replica/applied-state.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
+import type { AppliedState } from '../shared-parts/applied-state.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { DiskSpaceWatch } from './disk-space-watch.js';
 
 interface Dependencies {

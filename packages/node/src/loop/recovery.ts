@@ -13,6 +13,7 @@ import {
   type SnapshotMeta,
 } from '@synod/core';
 import { CheckedStateMachine } from '@synod/core/toolkit';
+import { digestOf } from '../applying/state-check.js';
 import type { PeerCalls } from '../calls/peer-calls.js';
 import { recordedLoss } from '../identity/incarnations.js';
 import { type SharedSettings, sharedSettings, sharedSizes } from '../identity/shared-settings.js';
@@ -28,7 +29,6 @@ import { idleTicksOf, type NodeOptions, type TimedSettings } from '../node-optio
 import type { EngineChoice } from '../settings/engines.js';
 import { checkRecoveredEntries, engineLimits, type Limits, resolveLimits } from '../settings/limits.js';
 import type { SnapshotInterval } from '../snapshots/snapshot-taker.js';
-import { digestOf } from '../state/state-check.js';
 
 /** What the loop of a node starts from. It holds no entries, so that the engine alone decides when they are freed. */
 export interface RecoveredNode<Result> {

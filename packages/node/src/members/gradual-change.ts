@@ -15,7 +15,7 @@ import {
 import { sameMembership } from '@synod/core/toolkit';
 import { TimedOutError } from '../contracts/errors.js';
 import type { LocalCalls } from '../loop/local-calls.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import { sleep } from '../tasks/sleep.js';
 
 interface Dependencies {

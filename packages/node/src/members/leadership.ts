@@ -11,8 +11,8 @@ import {
 } from '@synod/core';
 import type { LocalCalls } from '../loop/local-calls.js';
 import type { NodeTiming } from '../node-options.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
-import type { Lifecycle } from '../replica/lifecycle.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import { sleep } from '../tasks/sleep.js';
 
 interface Dependencies {

@@ -18,7 +18,7 @@ import {
 } from '@synod/core';
 import { NotLeaderError, NotReadyError } from '../contracts/errors.js';
 import type { LocalCalls } from '../loop/local-calls.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import { sleep } from '../tasks/sleep.js';
 import { changeMembershipWhenCaughtUp } from './gradual-change.js';
 import type { MemberPlan } from './member-plan.js';

@@ -36,8 +36,8 @@ import {
 import type { AddressBook } from '../identity/address-book.js';
 import type { Incarnations } from '../identity/incarnations.js';
 import type { LocalCalls } from '../loop/local-calls.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
-import type { Lifecycle } from '../replica/lifecycle.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import { changeMembers } from './member-change.js';
 import { type MemberPlan, planMember, planRemoval, planVoters } from './member-plan.js';
 

@@ -16,8 +16,8 @@ import type { Fields } from '../contracts/member-request.js';
 import type { PeerIdentities } from '../identity/peer-identities.js';
 import { listOf } from '../identity/stored-identity.js';
 import type { Delay, WantedVoters } from '../identity/wanted-voters.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
-import type { Lifecycle } from '../replica/lifecycle.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import { decode, encode, type MemberService } from './member-service.js';
 
 /** What is used of the `ClusterNode`. */

@@ -19,10 +19,10 @@ import {
 } from '@synod/core';
 import { crc32c } from '@synod/integrity';
 import type { EventStream } from '../contracts/events.js';
-import type { AppliedState } from '../replica/applied-state.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
-import type { Lifecycle } from '../replica/lifecycle.js';
 import type { Limits } from '../settings/limits.js';
+import type { AppliedState } from '../shared-parts/applied-state.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import {
   type SnapshotFields,
   type SnapshotMessage,

@@ -6,7 +6,7 @@
 import type { LogIndex, NodeStorage } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
 import type { EventStream } from '../contracts/events.js';
-import type { Lifecycle } from '../replica/lifecycle.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
 interface Dependencies {

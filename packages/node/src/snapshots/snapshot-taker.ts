@@ -15,9 +15,9 @@ import {
 import type { CheckedStateMachine } from '@synod/core/toolkit';
 import { OverloadedError } from '../contracts/errors.js';
 import type { EventStream } from '../contracts/events.js';
-import type { AppliedState } from '../replica/applied-state.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
-import type { Lifecycle } from '../replica/lifecycle.js';
+import type { AppliedState } from '../shared-parts/applied-state.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import type { Scheduler } from '../tasks/scheduler.js';
 import type { SnapshotStore } from './snapshot-store.js';
 

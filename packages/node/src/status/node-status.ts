@@ -7,7 +7,7 @@ import type { AdmissionStatus } from '../identity/admission.js';
 import type { PeerMismatch } from '../identity/peer-identities.js';
 import type { WantedVotersStatus } from '../identity/wanted-voters.js';
 import type { NodeParts } from '../loop/node-parts.js';
-import type { NodeState } from '../replica/lifecycle.js';
+import type { NodeState } from '../shared-parts/lifecycle.js';
 
 /** The state of a node at one moment. */
 export interface NodeStatus {

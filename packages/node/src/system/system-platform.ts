@@ -26,16 +26,16 @@ import type {
   Platform,
   PlatformEvent,
 } from '../contracts/platform.js';
-import { claimDirectory } from '../directory/machine-kind.js';
-import { readMemberFile, writeMemberFile } from '../directory/member-file.js';
+import { claimDirectory } from '../data-directory/machine-kind.js';
+import { readMemberFile, writeMemberFile } from '../data-directory/member-file.js';
 import {
   endPacing,
   paceInput,
   runInOrder,
   setAnonymous,
   systemScheduler,
-} from '../flood-control/paced-input.js';
-import { processMemory } from '../process/process-memory.js';
+} from '../resource-limits/paced-input.js';
+import { processMemory } from '../resource-limits/process-memory.js';
 import { limitTask } from '../tasks/limit-task.js';
 import { loadCode } from '../tasks/load-code.js';
 import { systemClock, systemDefer } from '../tasks/system-clock.js';

@@ -62,12 +62,12 @@ const bugs: readonly PlantedBug[] = [
     'snapshot-index-ahead',
     'labels a snapshot with an index that it does not cover yet',
     {
-      file: 'node/replica/applied-state.ts',
+      file: 'node/shared-parts/applied-state.ts',
       from: 'return { index: this.index,',
       to: 'return { index: Math.min(this.queuedIndex, this.index + 1),',
     },
     {
-      file: 'node/state/applier.ts',
+      file: 'node/applying/applier.ts',
       from: 'this.#applied = deps.applied;',
       to: "this.#applied = Object.defineProperty(deps.applied, 'queuedIndex', { get: () => this.#queuedIndex });",
     },

@@ -4,13 +4,13 @@ import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { describeValue, parseFunction, parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
 import { type NodeUrls, parseAddress, parseUrls } from '../contracts/addresses.js';
 import type { NodeEvent } from '../contracts/events.js';
-import { readMemberFile } from '../directory/member-file.js';
+import { readMemberFile } from '../data-directory/member-file.js';
 import type { NodeOptions } from '../node-options.js';
-import { eventWarnings } from '../process/node-warnings.js';
 import { type NodeSettings, pickSettings, type SettingOptions } from '../settings/settings.js';
-import type { PeerCredentials } from '../system/join-route.js';
-import { openSystemPlatform, type SystemPlatformOptions } from '../system/system-platform.js';
+import type { PeerCredentials } from './join-route.js';
+import { eventWarnings } from './node-warnings.js';
 import { simulated } from './simulated-parts.js';
+import { openSystemPlatform, type SystemPlatformOptions } from './system-platform.js';
 
 /** Options of a node that runs inside an application. */
 export interface ApplicationOptions extends PeerCredentials, SettingOptions<NodeSettings> {

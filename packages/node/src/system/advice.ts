@@ -4,8 +4,8 @@ import { TransportListenError } from '@synod/transport-ws';
 import { IdentityMismatchError } from '../contracts/errors.js';
 import type { Program } from '../settings/setting.js';
 import { type SettingName, spellSetting } from '../settings/settings.js';
-import { UnprotectedNodeError, UnusableDirectoryError } from '../system/system-platform.js';
 import { typedSystemError } from '../tasks/system-errors.js';
+import { UnprotectedNodeError, UnusableDirectoryError } from './system-platform.js';
 
 /** How a node was started. */
 export interface NodeCaller {

@@ -22,8 +22,8 @@ import {
 import { describeAsyncValue, describeValue } from '@synod/core/toolkit';
 import { payloadKinds } from '../contracts/payloads.js';
 import { shortened } from '../identity/stored-identity.js';
-import type { AppliedState } from '../replica/applied-state.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
+import type { AppliedState } from '../shared-parts/applied-state.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { Divergence } from './divergence.js';
 
 interface Dependencies {

@@ -14,10 +14,10 @@ import {
 import { type CheckedStateMachine, type Deferred, deferred, invariant } from '@synod/core/toolkit';
 import type { Proposals } from '../calls/proposals.js';
 import type { EventStream } from '../contracts/events.js';
-import type { AppliedState } from '../replica/applied-state.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
-import type { Lifecycle } from '../replica/lifecycle.js';
 import type { Limits } from '../settings/limits.js';
+import type { AppliedState } from '../shared-parts/applied-state.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
 import type { Scheduler } from '../tasks/scheduler.js';
 import { nextStep } from '../tasks/steps.js';

@@ -5,8 +5,8 @@
  */
 import type { Socket } from 'node:net';
 import { addressKey } from '@synod/core/toolkit';
-import { memoryShare } from '../process/process-memory.js';
 import { setAnonymous, tcpOf } from './paced-input.js';
+import { memoryShare } from './process-memory.js';
 
 /** Options of {@link AnonymousConnections}. */
 export interface AnonymousLimits {

@@ -4,7 +4,7 @@
  */
 
 import { type EngineEvent, type NodeId, type RepairRecord, votersOf } from '@synod/core';
-import type { EngineDriver } from '../replica/engine-driver.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { Marks } from './marks.js';
 
 interface Dependencies {

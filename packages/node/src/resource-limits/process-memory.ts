@@ -5,7 +5,7 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { MemoryGauge } from '../contracts/platform.js';
-import { formatBytes } from './units.js';
+import { formatBytes } from '../settings/units.js';
 
 const mebibyte = 2 ** 20;
 /** A state ends only this far below its threshold, so that it does not flap. */

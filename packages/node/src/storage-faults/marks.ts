@@ -15,7 +15,7 @@
  */
 
 import { isSynodError, type NodeStorage } from '@synod/core';
-import type { Lifecycle } from '../replica/lifecycle.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
 
 interface Dependencies {
   readonly storage: NodeStorage;

@@ -1,4 +1,4 @@
-/** How far the state machine has got, and whether its state can be used. The parts in `state/` write this, and others read it. */
+/** How far the state machine has got, and whether its state can be used. The parts in `applying/` write this, and others read it. */
 import type { LogIndex, Membership, SnapshotMeta, Term } from '@synod/core';
 import type { StateDivergedError } from '../contracts/errors.js';
 

@@ -9,11 +9,11 @@ import type { Proposals } from '../calls/proposals.js';
 import type { Reads } from '../calls/reads.js';
 import { StateDivergedError } from '../contracts/errors.js';
 import type { EventStream } from '../contracts/events.js';
-import type { Marks } from '../disk/marks.js';
-import type { AppliedState } from '../replica/applied-state.js';
-import type { EngineDriver } from '../replica/engine-driver.js';
-import type { Lifecycle } from '../replica/lifecycle.js';
+import type { AppliedState } from '../shared-parts/applied-state.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
+import type { Marks } from '../storage-faults/marks.js';
 
 interface Dependencies {
   readonly id: NodeId;

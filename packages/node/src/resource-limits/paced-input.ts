@@ -3,10 +3,10 @@ import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { scheduler as eventLoop } from 'node:timers/promises';
-import { memoryShare } from '../process/process-memory.js';
 import { guarded } from '../tasks/listener-warning.js';
 import { Scheduler } from '../tasks/scheduler.js';
 import { systemClock } from '../tasks/system-clock.js';
+import { memoryShare } from './process-memory.js';
 
 const runTask = guarded('a scheduled task', (task: () => void) => task());
 
