@@ -7,29 +7,24 @@ import * as path from 'node:path';
 import ts from 'typescript';
 import { exitCode, root, workspaces } from './pm.mjs';
 
-const cache = path.join(root, '.config', '.cache', 'types');
 const typed = workspaces()
   .filter(({ directory }) => fs.existsSync(path.join(root, directory, 'tsconfig.json')))
-  .map((workspace) => ({ ...workspace, config: readConfig(workspace.directory) }));
+  .map((workspace) => ({ ...workspace, config: readConfig(`${workspace.directory}/tsconfig.json`) }));
 const libraries = typed.filter(({ config }) => config.compilerOptions?.noEmit !== true);
-const pages = typed.filter(({ config }) => config.compilerOptions?.noEmit === true);
 
-const wrong = typed.flatMap(wrongReferences);
+const wrong = [...typed.flatMap(wrongReferences), ...uncheckedWorkspaces()];
 for (const complaint of wrong) console.error(complaint);
 for (const { directory } of libraries) forgetLostDeclarations(directory);
 const compiler = path.join(root, 'node_modules/typescript-native/bin/tsc');
 const justLibraries = process.argv[2] === 'libraries';
-const projects = justLibraries
-  ? libraries.map(({ directory }) => directory)
-  : [...typed.map(({ directory }) => directory), writeTestsConfig()];
+const projects = justLibraries ? libraries.map(({ directory }) => directory) : [];
 const code = await exitCode(
   spawn(process.execPath, [compiler, '-b', ...projects], { cwd: root, stdio: 'inherit' }),
 );
 process.exitCode = code || (wrong.length > 0 ? 1 : 0);
 
-function readConfig(directory) {
-  const file = path.join(root, directory, 'tsconfig.json');
-  const { config, error } = ts.readConfigFile(file, ts.sys.readFile);
+function readConfig(file) {
+  const { config, error } = ts.readConfigFile(path.join(root, file), ts.sys.readFile);
   if (error !== undefined)
     throw new Error(`${file}: ${ts.flattenDiagnosticMessageText(error.messageText, '\n')}`);
   return config;
@@ -55,6 +50,16 @@ function wrongReferences({ directory, manifest, config }) {
   ];
 }
 
+// Reports the workspaces that `tsc -b` in the root directory would leave out.
+function uncheckedWorkspaces() {
+  return typed.flatMap((workspace) => {
+    const file = libraries.includes(workspace) ? '.config/tsconfig.tests.json' : 'tsconfig.json';
+    const wanted = path.posix.relative(path.posix.dirname(file), workspace.directory);
+    const isListed = readConfig(file).references.some((reference) => reference.path === wanted);
+    return isListed ? [] : [`${file}: reference ${wanted} is missing`];
+  });
+}
+
 // tsc trusts its build info file: if this file exists but the output does not, it considers the project up to date.
 function forgetLostDeclarations(directory) {
   const dist = path.join(root, directory, 'dist');
@@ -62,22 +67,4 @@ function forgetLostDeclarations(directory) {
     fs.existsSync(dist) &&
     fs.readdirSync(dist, { recursive: true }).some((file) => String(file).endsWith('.d.ts'));
   if (!hasDeclarations) fs.rmSync(path.join(root, directory, '.tsbuildinfo'), { force: true });
-}
-
-function writeTestsConfig() {
-  const file = path.join(cache, 'tsconfig.json');
-  const up = (target) => path.posix.join('../../..', target);
-  const content = {
-    extends: up('.config/tsconfig.tests.json'),
-    exclude: [
-      '**/node_modules',
-      '**/dist',
-      'docs/examples/frameworks',
-      ...pages.map(({ directory }) => directory),
-    ].map(up),
-    references: libraries.map(({ directory }) => ({ path: up(directory) })),
-  };
-  fs.mkdirSync(cache, { recursive: true });
-  fs.writeFileSync(file, `${JSON.stringify(content, null, 2)}\n`);
-  return file;
 }

@@ -6,7 +6,7 @@ import { pnpm, projectFiles, root, say, setup } from './pm.mjs';
 
 await setup();
 const paths = process.argv.slice(2);
-process.exitCode = await pnpm(['exec', 'biome', 'check', '--write', '--config-path=.config', ...paths]);
+process.exitCode = await pnpm(['exec', 'biome', 'check', '--write', ...paths]);
 
 // A page may copy a part of another page that contains a copy itself.
 const pages = projectFiles().filter((file) => file.endsWith('.md'));

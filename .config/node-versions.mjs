@@ -14,13 +14,7 @@ const hashedRuns = [
   [...printHashes, '--ticks', '600'],
   [...printHashes, '--apps'],
 ];
-const unitTests = [
-  'node_modules/vitest/vitest.mjs',
-  'run',
-  '--config=.config/vitest.config.ts',
-  '--project=unit*',
-  '--project=simulations',
-];
+const unitTests = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit*', '--project=simulations'];
 const libraries = workspaces().filter(
   ({ manifest }) => manifest.private !== true && manifest.exports?.['.'] !== undefined,
 );

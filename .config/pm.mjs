@@ -2,7 +2,6 @@
 // `node .config/pm.mjs [--setup] ARGS...` runs `pnpm ARGS...`; `--setup` first installs the dependencies if necessary.
 // This file needs only Node.js. Its syntax is old enough for an outdated version to run it and report the problem.
 import { spawn, spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
@@ -10,7 +9,8 @@ import { fileURLToPath } from 'node:url';
 
 export const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const lockDirectory = path.join(root, '.config', '.cache', 'setup.lock');
-const stampFile = path.join(root, 'node_modules', '.setup-hash');
+/** pnpm writes this file at the end of an installation. */
+const stateFile = path.join(root, 'node_modules', '.pnpm-workspace-state-v1.json');
 
 const manifest = readJson(path.join(root, 'package.json'));
 requireNode(manifest.engines.node);
@@ -49,12 +49,11 @@ export function projectFiles() {
 
 /** Installs the dependencies unless they are up to date. Resolves when they are installed. */
 export async function setup() {
-  const wanted = setupHash();
-  if (isInstalled(wanted)) return;
+  if (isInstalled()) return;
   const release = await lockSetup();
   try {
-    if (isInstalled(wanted)) return;
-    fs.rmSync(stampFile, { force: true });
+    if (isInstalled()) return;
+    fs.rmSync(stateFile, { force: true });
     say(`installing dependencies with ${manifest.packageManager} (about 20 seconds the first time)`);
     const { code, output } = await tryPnpm(['install', '--frozen-lockfile', '--reporter=append-only']);
     if (code !== 0) {
@@ -62,7 +61,6 @@ export async function setup() {
       say(`the install failed with exit code ${code}; run the same command again once the cause is gone`);
       process.exit(code);
     }
-    fs.writeFileSync(stampFile, `${wanted}\n`);
   } finally {
     release();
   }
@@ -199,17 +197,11 @@ function childDirectories(parent) {
   return entries.filter((entry) => entry.isDirectory()).map((entry) => `${parent}/${entry.name}`);
 }
 
-function setupHash() {
-  const hash = createHash('sha256').update(`${process.version}\n${manifest.packageManager}\n`);
-  const manifests = workspaces().map(({ directory }) => `${directory}/package.json`);
-  for (const file of ['pnpm-lock.yaml', 'pnpm-workspace.yaml', 'package.json', ...manifests.sort()]) {
-    hash.update(`${file}\n`).update(fs.readFileSync(path.join(root, file)));
-  }
-  return hash.digest('hex');
-}
-
-function isInstalled(wanted) {
-  if (!fs.existsSync(stampFile) || fs.readFileSync(stampFile, 'utf8').trim() !== wanted) return false;
+// Reads pnpm's own records, so that a plain `pnpm install` counts too.
+function isInstalled() {
+  const installed = path.join(root, 'node_modules', '.pnpm', 'lock.yaml');
+  if (!fs.existsSync(stateFile) || !fs.existsSync(installed)) return false;
+  if (!fs.readFileSync(installed).equals(fs.readFileSync(path.join(root, 'pnpm-lock.yaml')))) return false;
   return workspaces().every(({ directory, manifest: { dependencies, devDependencies } }) => {
     const needed = Object.keys({ ...dependencies, ...devDependencies });
     return needed.every((name) => fs.existsSync(path.join(root, directory, 'node_modules', name)));

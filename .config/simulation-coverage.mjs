@@ -21,7 +21,6 @@ const code = await pnpm(
     'exec',
     'vitest',
     'run',
-    '--config=.config/vitest.config.ts',
     '--project=unit',
     '--coverage.enabled',
     '--coverage.include=packages/raft/src/**/*.ts',

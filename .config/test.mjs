@@ -78,6 +78,8 @@ function readArguments() {
   const known = [...Object.keys(checks), ...Object.keys(groups)];
   try {
     const { values, positionals } = parseArgs({
+      // Unlike npm, pnpm passes the separator on.
+      args: process.argv.slice(2).filter((argument) => argument !== '--'),
       allowPositionals: true,
       options: { ci: flag, all: flag, long: flag, force: flag, help: flag },
     });
@@ -146,10 +148,10 @@ async function runTests(group) {
   }
   const file = path.join(root, '.config', '.cache', `${group}.json`);
   fs.rmSync(file, { force: true });
-  const flags = ['--config=.config/vitest.config.ts', '--reporter=default', '--silent=passed-only'];
+  const flags = ['--reporter=default', '--silent=passed-only'];
   flags.push('--reporter=json', `--outputFile=${file}`);
   flags.push(...groups[group].map((project) => `--project=${project}`));
-  const settings = {};
+  const settings = { SYNOD_BUILT: '1' };
   if (group === 'essentials') settings.SYNOD_ESSENTIALS = '1';
   if (!process.stdout.isTTY) settings.NO_COLOR = '1';
   progress(`${group}: started`);
@@ -169,7 +171,7 @@ async function runTests(group) {
 function failuresOfFile({ name, status, message, assertionResults: tests }) {
   if (status !== 'failed') return [];
   const file = path.relative(root, name);
-  const ofFile = `${options.long ? 'SYNOD_LONG=1 ' : ''}npm run tool -- vitest ${file}`;
+  const ofFile = `${options.long ? 'SYNOD_LONG=1 ' : ''}npx vitest run ${file}`;
   const failure = (place, error = '') => ({
     title: `${place}\n  ${stripVTControlCharacters(error).split('\n')[0].slice(0, 200)}`,
     // property-runner.ts adds a command with the seed to the message.

@@ -30,8 +30,8 @@ jobs:
         run: |
           [ -n "$(git tag --list '@synod/cluster@*')" ] || exit 0
           npm install --prefix "$RUNNER_TEMP" @synod/cluster
-          node .config/pm.mjs --setup exec turbo run build
-          SYNOD_LONG=1 SYNOD_PREVIOUS="$RUNNER_TEMP/node_modules/.bin/synod" npm run tool -- vitest apps/cluster/test/rolling-upgrade
+          npm run build
+          SYNOD_LONG=1 SYNOD_PREVIOUS="$RUNNER_TEMP/node_modules/.bin/synod" npx vitest run apps/cluster/test/rolling-upgrade
 
   release:
     needs: upgrade

@@ -1,6 +1,6 @@
 /**
  * Repeatedly kills a process that writes to one directory. `SYNOD_WAL_KILLS` sets the number of kills:
- * `SYNOD_WAL_KILLS=1000 npm run tool -- vitest packages/storage-wal/test/kill`.
+ * `SYNOD_WAL_KILLS=1000 pnpm vitest run packages/storage-wal/test/kill`.
  */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The generated files must match the definitions. To update them: `npm run tool -- vitest packages/telemetry -u`. */
+/** The generated files must match the definitions. To update them: `pnpm vitest run packages/telemetry -u`. */
 import { expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { expectGeneratedPart } from '../../../.config/generated-part.js';

@@ -1,12 +1,13 @@
 // Test configuration of the whole repository. Workspace packages resolve to their source, so unit tests need no build;
-// the other projects use the build output. test.mjs says which projects belong to which group of `npm test`.
+// the other projects use the build output. .config/test.mjs says which projects belong to which group of `npm test`.
+// biome-ignore-all lint/suspicious/noUndeclaredEnvVars: Turborepo never caches tests.
 import { existsSync, readFileSync, statfsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-const root = fileURLToPath(new URL('..', import.meta.url));
+const root = fileURLToPath(new URL('.', import.meta.url));
 const sourceFirst = ['@synod/source', 'module', 'node', 'development|production'];
 const never = ['**/node_modules/**', '**/dist/**', '**/coverage/**'];
 const wholePrograms = [
@@ -79,6 +80,7 @@ const lessCompiling = [
   '--no-flush-bytecode',
   ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=400000'] : []),
 ];
+const buildFirst = fileURLToPath(new URL('.config/build-first.ts', import.meta.url));
 /** Settings of the projects that run within the test process. Their timeouts only catch tests that hang. */
 const inProcess = {
   testTimeout: 120_000,
@@ -98,6 +100,7 @@ const inProcess = {
 };
 /** Settings of the projects that start processes: one file at a time, after all other tests, and on the disk. */
 const oneAtATime = {
+  globalSetup: buildFirst,
   testTimeout: 120_000,
   hookTimeout: 120_000,
   maxWorkers: 1,
@@ -170,7 +173,7 @@ export default defineConfig({
         test: {
           name: 'unit',
           ...inProcess,
-          runner: fileURLToPath(new URL('property-runner.ts', import.meta.url)),
+          runner: fileURLToPath(new URL('.config/property-runner.ts', import.meta.url)),
           include: ['{packages,apps}/*/src/**/*.test.{ts,tsx}', 'packages/*/test/**/*.test.ts'],
           exclude: [...never, ...wholePrograms, ...simulations, ...countingTimers],
         },
@@ -185,6 +188,7 @@ export default defineConfig({
           name: 'simulations',
           ...inProcess,
           root,
+          globalSetup: buildFirst,
           server: { deps: { external: [/\/packages\/[\w-]+\/dist\//] } },
           // Fewer garbage collections in esbuild, which builds the planted bugs.
           env: { GOGC: '800' },
