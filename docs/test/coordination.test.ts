@@ -7,7 +7,7 @@ import {
   Subprocess,
   temporaryDirectory,
   waitFor,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { afterAll, describe, expect, it } from 'vitest';
 
 afterAll(cleanUp);

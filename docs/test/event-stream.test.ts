@@ -5,7 +5,13 @@
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, reservePorts, Subprocess, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import {
+  cleanUp,
+  reservePorts,
+  Subprocess,
+  temporaryDirectory,
+  waitFor,
+} from '@synod/testing/internal/processes';
 import { afterEach, expect, it } from 'vitest';
 
 const isLong = process.env.SYNOD_LONG !== undefined;

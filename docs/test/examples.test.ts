@@ -5,7 +5,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, runCommand } from '@synod/testing/processes';
+import { cleanUp, runCommand } from '@synod/testing/internal/processes';
 import { afterEach, expect, it } from 'vitest';
 
 afterEach(cleanUp);

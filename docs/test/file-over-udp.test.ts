@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 
 const content = randomBytes(process.env.SYNOD_LONG === undefined ? 10e6 : 100e6);

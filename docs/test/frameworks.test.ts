@@ -11,7 +11,7 @@ import {
   Subprocess,
   temporaryDirectory,
   waitFor,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 });

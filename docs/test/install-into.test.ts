@@ -4,7 +4,7 @@ import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterEach, expect, it } from 'vitest';
 
 const run = promisify(execFile);

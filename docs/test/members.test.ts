@@ -1,7 +1,13 @@
 /** The guide "Grow, shrink, move and replace": its commands and its programs run against real clusters. Only the addresses are changed. */
 import { copyFile, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, reserveAddress, reservePorts, Subprocess, waitFor } from '@synod/testing/processes';
+import {
+  cleanUp,
+  reserveAddress,
+  reservePorts,
+  Subprocess,
+  waitFor,
+} from '@synod/testing/internal/processes';
 import ts from 'typescript';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 

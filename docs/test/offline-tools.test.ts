@@ -9,7 +9,7 @@ import type { Bytes, DurableWrite, Entry } from '@synod/core';
 import { encodeTransaction } from '@synod/etcd-server/internal';
 import { encodeHardState } from '@synod/raft';
 import { nodeFileSystem, openWal } from '@synod/storage-wal';
-import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, it } from 'vitest';
 import { expectGeneratedPart } from '../../.config/generated-part.js';
 

@@ -11,7 +11,7 @@ import {
   reservePorts,
   Subprocess,
   temporaryDirectory,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Program, readJson } from './cluster-process.js';
 import { IncidentCluster } from './incident-cluster.js';

@@ -8,7 +8,7 @@ import {
   reservePorts,
   temporaryDirectory,
   waitFor,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ClusterProcess, fetchJson, Program, readJson, runSynod } from './cluster-process.js';
 import { runPrinted } from './printed-commands.js';

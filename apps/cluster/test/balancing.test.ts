@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import * as net from 'node:net';
-import { cleanUp, reserveAddress, reservePorts, waitFor } from '@synod/testing/processes';
+import { cleanUp, reserveAddress, reservePorts, waitFor } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess, Program } from './cluster-process.js';
 

@@ -1,5 +1,5 @@
 import * as net from 'node:net';
-import { cleanUp, residentBytes } from '@synod/testing/processes';
+import { cleanUp, residentBytes } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess, readJson } from './cluster-process.js';
 import { pseudorandomBytes, sendRaw } from './raw-bytes.js';

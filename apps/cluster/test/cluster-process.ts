@@ -11,7 +11,7 @@ import {
   type SubprocessOptions,
   temporaryDirectory,
   waitFor,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import type { ClusterDocument, NodeViewDocument } from '../src/api/rest-documents.js';
 
 /** The built program. */

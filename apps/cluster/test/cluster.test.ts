@@ -1,4 +1,4 @@
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess, fetchJson, readJson, runSynod } from './cluster-process.js';
 

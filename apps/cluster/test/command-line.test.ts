@@ -3,7 +3,13 @@ import { once } from 'node:events';
 import * as fs from 'node:fs/promises';
 import * as net from 'node:net';
 import * as path from 'node:path';
-import { cleanUp, isAlive, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import {
+  cleanUp,
+  isAlive,
+  reservePorts,
+  temporaryDirectory,
+  waitFor,
+} from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { ClusterProcess, Program, runSynod } from './cluster-process.js';
 

@@ -1,7 +1,13 @@
 /** The alarm `CORRUPT` of `synod etcd`, from the divergence of the leader to the documented recovery. */
 
 import { KvStateMachine, numericIdOf } from '@synod/etcd-server/internal';
-import { cleanUp, eventually, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import {
+  cleanUp,
+  eventually,
+  reservePorts,
+  temporaryDirectory,
+  waitFor,
+} from '@synod/testing/internal/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readFlags } from '../src/config/flags.js';
 import { readNodeOptions } from '../src/config/read-node-options.js';

@@ -9,7 +9,7 @@ import {
   runCommand,
   type Subprocess,
   temporaryDirectory,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { expect, type TestContext } from 'vitest';
 import type { Deployment, NodeSetting } from './deployment-files.js';
 import { type Machine, repository, terminate, user, VirtualNetwork } from './virtual-network.js';

@@ -4,7 +4,7 @@
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { cleanUp, eventually, runCommand } from '@synod/testing/processes';
+import { cleanUp, eventually, runCommand } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, test } from 'vitest';
 import { compose, kubernetes, systemd } from './deployment-files.js';
 import { founders, requireSite, Site } from './deployment-site.js';

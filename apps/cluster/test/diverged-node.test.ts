@@ -1,7 +1,7 @@
 /** What clients and operators see of a node whose state differs from the others. */
 import * as path from 'node:path';
 import { KvStateMachine } from '@synod/etcd-server/internal';
-import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { readFlags } from '../src/config/flags.js';
 import { readNodeOptions } from '../src/config/read-node-options.js';

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterEach, expect, it } from 'vitest';
 import type { ClusterDocument } from '../src/api/rest-documents.js';
 import { Program, runSynod } from './cluster-process.js';

@@ -15,7 +15,7 @@ import {
   reservePorts,
   temporaryDirectory,
   waitFor,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { fetchJson, Program, readJson, runSynod } from './cluster-process.js';

@@ -4,7 +4,7 @@ import { request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { Random } from '@synod/core';
 import { startEtcd } from '@synod/etcd-server';
-import { cleanUp, eventually, reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, eventually, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { expect, onTestFinished, test } from 'vitest';
 import { requireEtcd, startRealEtcd } from './real-etcd.js';
 

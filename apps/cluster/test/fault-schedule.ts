@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@synod/core';
-import { waitFor } from '@synod/testing/processes';
+import { waitFor } from '@synod/testing/internal/processes';
 import type { ClusterProcess } from './cluster-process.js';
 
 /** Number of injected faults. */

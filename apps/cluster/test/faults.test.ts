@@ -3,7 +3,7 @@
 import { Random } from '@synod/core';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import type { RangeDocument } from '@synod/telemetry/internal';
-import { cleanUp, waitFor } from '@synod/testing/processes';
+import { cleanUp, waitFor } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess, fetchJson } from './cluster-process.js';
 import { checkCounter, checkHistory } from './fault-check.js';

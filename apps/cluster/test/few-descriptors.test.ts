@@ -1,6 +1,6 @@
 /** Tests a cluster with a low limit of file descriptors and clients that open as many connections as possible. */
 import * as net from 'node:net';
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ClusterProcess } from './cluster-process.js';
 

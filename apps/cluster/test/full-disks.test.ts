@@ -11,7 +11,7 @@ import {
   runCommand,
   temporaryDirectory,
   waitFor,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ClusterProcess, readJson, runSynod } from './cluster-process.js';
 

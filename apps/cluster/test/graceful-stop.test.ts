@@ -1,5 +1,5 @@
 /** Restarts all nodes one after the other while clients write and read through the gateway. */
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Load } from './client-load.js';
 import { ClusterProcess } from './cluster-process.js';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs/promises';
 import * as http from 'node:http';
 import * as path from 'node:path';
-import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Program, readJson, runSynod } from './cluster-process.js';
 

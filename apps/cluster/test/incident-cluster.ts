@@ -5,7 +5,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import type { ExplainDocument } from '@synod/telemetry';
-import { reservePorts, runCommand, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { reservePorts, runCommand, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { Program, readJson } from './cluster-process.js';
 

@@ -7,7 +7,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runSynod } from './cluster-process.js';
 import { IncidentCluster } from './incident-cluster.js';

@@ -1,7 +1,7 @@
 /** Incidents of production clusters. Each is caused from outside: no node is told what has happened. */
 import * as fs from 'node:fs/promises';
 import * as http from 'node:http';
-import { runCommand, waitFor } from '@synod/testing/processes';
+import { runCommand, waitFor } from '@synod/testing/internal/processes';
 import { type IncidentCluster, isIsolated } from './incident-cluster.js';
 
 /** A fault and its remedy. */

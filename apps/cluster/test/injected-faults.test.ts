@@ -1,7 +1,7 @@
 /** Tests injected faults with a real node. The dashboard's tests inject the faults of links. */
 
 import type { LogDocument } from '@synod/telemetry';
-import { cleanUp, isAlive, waitFor } from '@synod/testing/processes';
+import { cleanUp, isAlive, waitFor } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { RestClient } from '../src/api/rest-client.js';
 import type { FaultType } from '../src/api/rest-documents.js';

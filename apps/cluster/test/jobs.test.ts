@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { embed } from '@synod/etcd-server';
-import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { runSynod } from './cluster-process.js';
 

@@ -11,7 +11,7 @@ import {
   runCommand,
   Subprocess,
   temporaryDirectory,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 

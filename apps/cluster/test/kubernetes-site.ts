@@ -4,7 +4,7 @@ import * as fs from 'node:fs/promises';
 import * as http from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runCommand } from '@synod/testing/processes';
+import { runCommand } from '@synod/testing/internal/processes';
 import type { Running, Site } from './deployment-site.js';
 import { user } from './virtual-network.js';
 

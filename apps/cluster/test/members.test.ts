@@ -2,7 +2,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import type { MembersDocument } from '@synod/telemetry';
-import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ClusterDocument } from '../src/api/rest-documents.js';
 import { Program, readJson, runSynod } from './cluster-process.js';

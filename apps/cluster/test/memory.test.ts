@@ -1,6 +1,6 @@
 /** A member with a small heap makes its cluster refuse writes before the heap is full, and the operator can recover. */
 import type { NodeStatusDocument } from '@synod/telemetry';
-import { cleanUp, eventually, reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, eventually, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, test } from 'vitest';
 import { fetchJson, Program, readJson } from './cluster-process.js';
 

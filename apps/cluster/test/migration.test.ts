@@ -7,7 +7,7 @@ import {
   reservePorts,
   runCommand,
   temporaryDirectory,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { ClusterProcess, Program, readJson, runSynod } from './cluster-process.js';
 import { clientFlags, healthy, requireEtcd, startRealEtcd } from './real-etcd.js';

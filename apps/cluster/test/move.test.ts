@@ -9,7 +9,7 @@ import {
   Subprocess,
   temporaryDirectory,
   waitFor,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { runSynod } from './cluster-process.js';
 import { runPrinted } from './printed-commands.js';

@@ -5,7 +5,7 @@
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { cleanUp, waitFor } from '@synod/testing/processes';
+import { cleanUp, waitFor } from '@synod/testing/internal/processes';
 import { describe, expect, it } from 'vitest';
 import { ClusterProcess } from './cluster-process.js';
 

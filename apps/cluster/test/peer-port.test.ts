@@ -1,6 +1,6 @@
 import * as net from 'node:net';
 import { Random, type TransportHandler } from '@synod/core';
-import { cleanUp, residentBytes, waitFor } from '@synod/testing/processes';
+import { cleanUp, residentBytes, waitFor } from '@synod/testing/internal/processes';
 import { createWebSocketTransport } from '@synod/transport-ws';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess } from './cluster-process.js';

@@ -1,7 +1,7 @@
 /** Tests command output in shell pipes with slow readers and closed pipes, and in files on a full disk. */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess, synodFile } from './cluster-process.js';
 

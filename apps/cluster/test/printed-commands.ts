@@ -1,7 +1,7 @@
 /** Finds the commands in advice that the program prints, and executes them. */
 
 import type { ExplainDocument } from '@synod/telemetry';
-import { waitFor } from '@synod/testing/processes';
+import { waitFor } from '@synod/testing/internal/processes';
 import { expect } from 'vitest';
 import { readJson, runSynod } from './cluster-process.js';
 

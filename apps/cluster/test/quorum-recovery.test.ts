@@ -1,6 +1,6 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { cleanUp, type Exited, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { cleanUp, type Exited, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess, fetchJson, Program, runSynod } from './cluster-process.js';
 

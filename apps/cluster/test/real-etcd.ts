@@ -1,5 +1,10 @@
 /** Runs the installed etcd for tests. */
-import { eventually, requireProgram, type SkippableTest, Subprocess } from '@synod/testing/processes';
+import {
+  eventually,
+  requireProgram,
+  type SkippableTest,
+  Subprocess,
+} from '@synod/testing/internal/processes';
 import { fetchJson } from './cluster-process.js';
 
 /** Skips a test if etcd is missing. */

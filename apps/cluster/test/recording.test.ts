@@ -5,7 +5,7 @@ import { EngineRecorder, readRecording } from '@synod/core/recording';
 import type { HttpRoute } from '@synod/etcd-server/internal/http';
 import { HttpServer } from '@synod/etcd-server/internal/http';
 import { createRaftEngine, raftMessageCodec } from '@synod/raft';
-import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { NodeClient } from '../src/api/node-client.js';
 import { streamRecordings } from '../src/gateway/recordings.js';

@@ -1,7 +1,7 @@
 /** Tests real nodes that are killed and restarted, with intact and with damaged disks. */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { cleanUp, reservePorts, waitFor } from '@synod/testing/processes';
+import { cleanUp, reservePorts, waitFor } from '@synod/testing/internal/processes';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { ClusterProcess, runSynod } from './cluster-process.js';
 

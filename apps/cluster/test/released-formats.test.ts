@@ -16,7 +16,7 @@ import {
   runCommand,
   temporaryDirectory,
   waitFor,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, test } from 'vitest';
 import { fetchJson, Program } from './cluster-process.js';
 

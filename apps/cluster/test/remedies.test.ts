@@ -4,7 +4,7 @@
  */
 import * as fs from 'node:fs/promises';
 import type { ExplainDocument } from '@synod/telemetry';
-import { cleanUp, eventually, waitFor } from '@synod/testing/processes';
+import { cleanUp, eventually, waitFor } from '@synod/testing/internal/processes';
 import { issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, expect, test } from 'vitest';
 import { compose, type Deployment, kubernetes, type NodeSetting, systemd } from './deployment-files.js';

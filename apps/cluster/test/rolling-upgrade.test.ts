@@ -9,7 +9,7 @@ import {
   Subprocess,
   temporaryDirectory,
   waitFor,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { afterEach, expect, test } from 'vitest';
 import { Load } from './client-load.js';
 import { synodFile as current, fetchJson, readJson } from './cluster-process.js';

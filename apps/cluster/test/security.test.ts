@@ -4,7 +4,7 @@ import * as https from 'node:https';
 import * as path from 'node:path';
 import { connect as connectTls, type DetailedPeerCertificate } from 'node:tls';
 import type { NodeStatusDocument } from '@synod/telemetry';
-import { cleanUp, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { cleanUp, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess, runSynod } from './cluster-process.js';
 

@@ -1,6 +1,6 @@
 /** One short path through `synod demo` and one through `synod etcd`. Needs nothing but Node.js. */
 
-import { cleanUp, reserveAddress, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reserveAddress, temporaryDirectory } from '@synod/testing/internal/processes';
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ClusterProcess, Program } from './cluster-process.js';

@@ -1,5 +1,5 @@
 /** Runs "Operate the StatefulSet" of the deployment guide against a real control plane. Part of `npm test -- --long`. */
-import { cleanUp, requireKubernetes, waitFor } from '@synod/testing/processes';
+import { cleanUp, requireKubernetes, waitFor } from '@synod/testing/internal/processes';
 import { issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, expect, test } from 'vitest';
 import { kubernetes } from './deployment-files.js';

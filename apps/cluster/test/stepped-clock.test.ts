@@ -2,7 +2,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { cleanUp, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { cleanUp, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess } from './cluster-process.js';
 

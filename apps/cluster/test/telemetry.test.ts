@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { connect as connectClient } from '@synod/etcd-client';
 import { metricDefinitions } from '@synod/telemetry';
-import { cleanUp, requireProgram, Subprocess, waitFor } from '@synod/testing/processes';
+import { cleanUp, requireProgram, Subprocess, waitFor } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { ClusterProcess, runSynod } from './cluster-process.js';
 

@@ -1,6 +1,6 @@
 /** The log, `synod log-level`, `synod top` and `synod explain` on real processes. The incidents are a long test. */
 
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { runSynod } from './cluster-process.js';
 import { IncidentCluster } from './incident-cluster.js';

@@ -5,7 +5,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { runCommand, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { runCommand, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 
 /** The user of the images. */
 export const user = '1000:1000';

@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type SkippableTest, skipWithout } from '@synod/testing/processes';
+import { type SkippableTest, skipWithout } from '@synod/testing/internal/processes';
 import { type Browser, chromium } from 'playwright-core';
 
 const installedPaths = [

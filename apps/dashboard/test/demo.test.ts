@@ -1,6 +1,6 @@
 // Tests the page with the demo's real workers, whose balancing and packets are changed from the page. The exact shares of
 // each strategy are tested in virtual time, in worker-traffic.test.ts.
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import type { Page } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { launchBrowser } from './browser.js';

@@ -1,7 +1,7 @@
 // Injects every fault from the page into a real cluster, and waits until the page shows what the nodes
 // have measured. Takes minutes, so it needs SYNOD_LONG. With SYNOD_INCIDENTS_DIR, it saves a screenshot of each fault.
 import * as path from 'node:path';
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { accessibilityProblems } from './accessibility.js';

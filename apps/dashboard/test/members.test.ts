@@ -1,6 +1,6 @@
 // Changes the members of a real cluster from the page, with the keyboard.
 
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { launchBrowser } from './browser.js';

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { skipWithout } from '@synod/testing/processes';
+import { skipWithout } from '@synod/testing/internal/processes';
 import type { Locator, Page } from 'playwright-core';
 import { expect, it } from 'vitest';
 import { partTitles } from '../src/playground/parts.js';

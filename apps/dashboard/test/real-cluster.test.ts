@@ -1,6 +1,6 @@
 // Tests the page with a real cluster, whose nodes are killed and restarted from the page.
 
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { launchBrowser } from './browser.js';

@@ -3,7 +3,7 @@
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import type { Page } from 'playwright-core';
 import { launchBrowser } from './browser.js';
 import { dragToSide } from './page-actions.js';

@@ -1,6 +1,11 @@
 // Starts a cluster of three nodes and a gateway in a temporary directory, with fault injection and recording enabled.
 import { fileURLToPath } from 'node:url';
-import { reserveAddress, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import {
+  reserveAddress,
+  reservePorts,
+  Subprocess,
+  temporaryDirectory,
+} from '@synod/testing/internal/processes';
 
 const program = fileURLToPath(new URL('../../cluster/dist/main.js', import.meta.url));
 

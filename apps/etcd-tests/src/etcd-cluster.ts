@@ -2,7 +2,7 @@
 import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
-import { reserveAddress, Subprocess, waitFor } from '@synod/testing/processes';
+import { reserveAddress, Subprocess, waitFor } from '@synod/testing/internal/processes';
 import { HttpClient, programFile } from './synod-program.js';
 
 /** The program `etcd`, and `synod etcd` with each engine. */

@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { cleanUp, Subprocess } from '@synod/testing/processes';
+import { cleanUp, Subprocess } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished } from 'vitest';
 
 it('every attack, with few inputs, has the expected refusals and no unexpected effect', async () => {

@@ -8,7 +8,7 @@ import {
   reserveAddress,
   Subprocess,
   temporaryDirectory,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { Agent, interceptors, fetch as undiciFetch } from 'undici';
 import { afterEach, expect, it } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';

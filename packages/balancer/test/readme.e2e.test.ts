@@ -1,6 +1,6 @@
 /** Runs each example of the README, and compares its output with its `// prints:` comments. */
 import { readFileSync } from 'node:fs';
-import { cleanUp, reservePorts, Subprocess } from '@synod/testing/processes';
+import { cleanUp, reservePorts, Subprocess } from '@synod/testing/internal/processes';
 import { afterAll, expect, it } from 'vitest';
 import { startServers } from './servers.js';
 

@@ -1,6 +1,6 @@
 /** HTTP servers whose responses are set by the test. */
 import * as http from 'node:http';
-import { reservePorts } from '@synod/testing/processes';
+import { reservePorts } from '@synod/testing/internal/processes';
 
 /** Handles a request of a {@link TestServer}. */
 export type RequestHandler = (

@@ -1,7 +1,7 @@
 /** The errors of etcd's API. Clients compare the texts, so they are exactly etcd's (`rpctypes/error.go`). */
 
 import { isSynodError, type SynodError } from '@synod/core';
-import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
+import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/internal/wire';
 
 const errors = {
   emptyKey: [status.invalidArgument, 'key is not provided'],

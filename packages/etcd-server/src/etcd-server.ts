@@ -1,7 +1,7 @@
 /** Composes etcd's services on one node, and runs their periodic work. */
 
 import { type Clock, isSynodError, type NodeId } from '@synod/core';
-import type { EtcdServices } from '@synod/etcd-client/wire';
+import type { EtcdServices } from '@synod/etcd-client/internal/wire';
 import type { ClusterNode, NodeEvent, SettingOptions, StoreSettings } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';

@@ -4,7 +4,7 @@
  *
  * @packageDocumentation
  */
-export type { EtcdServices } from '@synod/etcd-client/wire';
+export type { EtcdServices } from '@synod/etcd-client/internal/wire';
 export { etcdError } from './errors.js';
 export { EtcdServer, type OpenStore } from './etcd-server.js';
 export { ClientPort, type SimulatePort } from './host/client-port.js';

@@ -1,6 +1,6 @@
 /** Who may call what: every call of etcd's API and every route of the client port, against every kind of caller. */
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { methods } from '@synod/etcd-client/wire';
+import { methods } from '@synod/etcd-client/internal/wire';
 import { memoryPlatform } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
 import { expect, it, onTestFinished } from 'vitest';

@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import * as net from 'node:net';
-import { status } from '@synod/etcd-client/wire';
+import { status } from '@synod/etcd-client/internal/wire';
 import { anonymousScheduler } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
-import { cleanUp, eventually, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, eventually, temporaryDirectory } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { AccessControl, anyUser } from '../src/auth/access-control.js';
 import { Passwords } from '../src/auth/passwords.js';

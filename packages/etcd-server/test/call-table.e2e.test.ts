@@ -6,7 +6,7 @@ import {
   reserveAddress,
   Subprocess,
   temporaryDirectory,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { afterAll, expect, it } from 'vitest';
 import { acceptedCallers, callTable } from './support/call-table.js';
 

@@ -1,6 +1,6 @@
 /** Ids, names and lists that a client chooses cannot make lookups slow. */
 
-import { eventually } from '@synod/testing/processes';
+import { eventually } from '@synod/testing/internal/processes';
 import { expect, test } from 'vitest';
 import { accountChanges } from '../src/auth/accounts.js';
 import { storeOf } from '../src/internal.js';

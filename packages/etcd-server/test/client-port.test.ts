@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import * as net from 'node:net';
 import { join } from 'node:path';
 import * as tls from 'node:tls';
-import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { connect, embed, startEtcd } from '../src/index.js';

@@ -1,7 +1,7 @@
 /** A copy of the data is no credential, and only its owner can make one. */
 import * as fs from 'node:fs/promises';
 import { join } from 'node:path';
-import { cleanUp, needs, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, needs, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { type EmbeddedStore, embed } from '../src/index.js';
 import { jsonClient } from './support/clients.js';

@@ -1,6 +1,6 @@
 /** What etcd 3.5 and 3.6 have added: versions, probes, downgrades, lease checkpoints and the initial corruption check. */
 
-import { eventually } from '@synod/testing/processes';
+import { eventually } from '@synod/testing/internal/processes';
 import { expect, test, vi } from 'vitest';
 import type { Etcd } from '../src/index.js';
 import { KvStateMachine } from '../src/kv/index.js';

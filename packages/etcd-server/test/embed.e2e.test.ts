@@ -10,7 +10,7 @@ import {
   Subprocess,
   temporaryDirectory,
   waitFor,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, expect, it } from 'vitest';
 import { connect, embed } from '../src/index.js';

@@ -1,6 +1,6 @@
 /** The npm client `etcd3`, unmodified. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually } from '@synod/testing/processes';
+import { eventually } from '@synod/testing/internal/processes';
 import { Etcd3 } from 'etcd3';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { followerOf, started } from './support/clients.js';

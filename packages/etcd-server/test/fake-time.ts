@@ -1,6 +1,6 @@
 /** A store and clients with faults for each test of a file, under fake timers. */
 import type { Client, ScheduledRun } from '@synod/etcd-client';
-import { type Channel, Connection, createClient, RpcError, status } from '@synod/etcd-client/wire';
+import { type Channel, Connection, createClient, RpcError, status } from '@synod/etcd-client/internal/wire';
 import { afterEach, beforeEach, expect, vi } from 'vitest';
 import { directChannel } from '../src/host/direct-channel.js';
 import { deferInTests } from '../src/host/fake-timers.js';

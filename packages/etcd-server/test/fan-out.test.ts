@@ -1,9 +1,9 @@
 /** Thousands of calls that wait for the same event. The tests count work instead of timing it. */
 import type { Steps } from '@synod/core';
-import { type Call, status } from '@synod/etcd-client/wire';
+import { type Call, status } from '@synod/etcd-client/internal/wire';
 import { Scheduler } from '@synod/node';
 import { systemScheduler } from '@synod/node/system';
-import { eventually } from '@synod/testing/processes';
+import { eventually } from '@synod/testing/internal/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Accounts } from '../src/auth/accounts.js';
 import { storeOf } from '../src/internal.js';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { cleanUp, eventually, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, eventually, temporaryDirectory } from '@synod/testing/internal/processes';
 import { expect, onTestFinished, test } from 'vitest';
 import { embed } from '../src/embed.js';
 import { jsonClient, started } from './support/clients.js';

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ScheduledRun, ScheduleOptions } from '@synod/etcd-client';
-import { Connection, createClient } from '@synod/etcd-client/wire';
+import { Connection, createClient } from '@synod/etcd-client/internal/wire';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { openSharedStore } from '../src/host/embedded-store.js';
 import { VersionedKeys } from '../src/kv/versions/versioned-keys.js';

@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { createInterface } from 'node:readline';
-import { eventually } from '@synod/testing/processes';
+import { eventually } from '@synod/testing/internal/processes';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type StartEtcdOptions, startEtcd } from '../src/index.js';
 import { KvStateMachine } from '../src/kv/index.js';

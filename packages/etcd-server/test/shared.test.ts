@@ -4,7 +4,7 @@ import { readdir } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { openEmbeddedStore, openSharedStore } from '../src/host/embedded-store.js';
 import { SharedLeases } from '../src/host/shared-leases.js';

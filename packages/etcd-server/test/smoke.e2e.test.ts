@@ -1,6 +1,6 @@
 /** The built command `npx @synod/etcd-server -- COMMAND`. On Windows, the command goes through the shell. */
 import { fileURLToPath } from 'node:url';
-import { cleanUp, runCommand } from '@synod/testing/processes';
+import { cleanUp, runCommand } from '@synod/testing/internal/processes';
 import { afterEach, expect, it } from 'vitest';
 
 const server = [process.execPath, fileURLToPath(new URL('../dist/main.js', import.meta.url)), '--'];

@@ -4,8 +4,8 @@ import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { status } from '@synod/etcd-client/wire';
-import { eventually } from '@synod/testing/processes';
+import { status } from '@synod/etcd-client/internal/wire';
+import { eventually } from '@synod/testing/internal/processes';
 import { afterAll, expect, test } from 'vitest';
 import { accountChanges } from '../src/auth/accounts.js';
 import {

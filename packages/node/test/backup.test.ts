@@ -3,7 +3,7 @@ import * as fs from 'node:fs/promises';
 import { join } from 'node:path';
 import { createMembership, type EngineKind, type Entry } from '@synod/core';
 import { openWalDirectory, useWalDirectory } from '@synod/storage-wal';
-import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createCluster, readBackup, recoverQuorum, restore, saveBackup } from '../src/backup.js';
 import { type NodeOptions, openNode } from '../src/index.js';

@@ -1,7 +1,7 @@
 import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { needs } from '@synod/testing/processes';
+import { needs } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createDirectory } from '../src/index.js';
 

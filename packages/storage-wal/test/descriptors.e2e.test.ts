@@ -1,6 +1,6 @@
 /** Tests a log in a process that has reached its limit of file descriptors. */
 import { fileURLToPath } from 'node:url';
-import { cleanUp, needs, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, needs, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterEach, expect, it } from 'vitest';
 import { StorageFailedError } from '../src/errors.js';
 

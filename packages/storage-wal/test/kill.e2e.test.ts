@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Random } from '@synod/core';
-import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
 const program = fileURLToPath(new URL('./killed-writer.mjs', import.meta.url));

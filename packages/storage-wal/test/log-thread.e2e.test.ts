@@ -1,5 +1,5 @@
 /** The thread of the log in a process of its own. */
-import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, it } from 'vitest';
 
 afterAll(cleanUp);

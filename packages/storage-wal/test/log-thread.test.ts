@@ -6,7 +6,7 @@ import { Worker } from 'node:worker_threads';
 import type { NodeStorage } from '@synod/core';
 import { deferred } from '@synod/core/toolkit';
 import { injectDiskFault } from '@synod/testing/disk-faults';
-import { cleanUp, needs, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { cleanUp, needs, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { threadPool } from '../src/disk/disk.js';
 import { LogThread } from '../src/disk/log-thread.js';

@@ -15,7 +15,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NodeStorage } from '@synod/core';
 import { injectDiskFault } from '@synod/testing/disk-faults';
-import { killSubprocesses, needs, Subprocess, waitFor } from '@synod/testing/processes';
+import { killSubprocesses, needs, Subprocess, waitFor } from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { lockDirectory } from '../src/disk/directory-lock.js';
 import { WatchedDirectory } from '../src/disk/watched-directory.js';

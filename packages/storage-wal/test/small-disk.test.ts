@@ -1,7 +1,7 @@
 /** Tests a full file system: a few MiB of memory, mounted for the test. Skipped where mounting is not allowed. */
 import { mkdtemp, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { cleanUp, requireMount, runCommand, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, requireMount, runCommand, temporaryDirectory } from '@synod/testing/internal/processes';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { openWalDirectory } from '../src/index.js';
 import { entryOf, indexesOf, storeSnapshot, writeOf } from './test-storage.js';

@@ -1,7 +1,7 @@
 /** The jobs of a user's application in one simulated run: makes rare schedules fire, and finds jobs that never succeed. */
 import { describeThrown } from '@synod/core/toolkit';
 import type { Client, ScheduledRun } from '@synod/etcd-client';
-import { Timetable } from '@synod/etcd-client/wire';
+import { Timetable } from '@synod/etcd-client/internal/wire';
 
 /** What has become of the calls of a job's work, in all processes. */
 interface Calls {

@@ -2,7 +2,7 @@
  * Three real processes under load, with the default timing. With `--long`, the rolling restart has 20 rounds.
  * failover.test.ts of lab limits the time of a failover, in virtual time.
  */
-import { temporaryDirectory } from '@synod/testing/processes';
+import { temporaryDirectory } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { ProcessCluster } from './support/process-cluster.js';
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openSystemPlatform } from '@synod/node/system';
-import { reserveAddress } from '@synod/testing/processes';
+import { reserveAddress } from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { type EventCursor, type EventLog, machine, open, restore, verifyBackup } from '../src/index.js';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { deferred } from '@synod/core/toolkit';
 import { startEtcd } from '@synod/etcd-server';
 import { NodeObserver } from '@synod/telemetry';
-import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   type EmbeddedStore,

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, it } from 'vitest';
 import { embed } from '../src/index.js';
 import { Site } from './real-nodes.js';

@@ -3,7 +3,13 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { EngineStatus } from '@synod/core';
 import { readBackup } from '@synod/node/backup';
-import { cleanUp, reserveAddress, Subprocess, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import {
+  cleanUp,
+  reserveAddress,
+  Subprocess,
+  temporaryDirectory,
+  waitFor,
+} from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { ReplicatedMachine } from '../src/machine/replicated-machine.js';
 

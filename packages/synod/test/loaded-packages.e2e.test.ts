@@ -1,6 +1,6 @@
 /** The built package loads only the packages that the application uses. */
 import { readFileSync } from 'node:fs';
-import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, it } from 'vitest';
 
 afterAll(cleanUp);

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { EngineKind } from '@synod/core';
-import { reservePorts } from '@synod/testing/processes';
+import { reservePorts } from '@synod/testing/internal/processes';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type ClusterMember, machine, type Node, open } from '../src/index.js';
 import { openCluster } from '../src/testing.js';

@@ -1,5 +1,5 @@
 /** Nodes that start from their directories at other addresses. `--long` runs each test with both products and engines. */
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { closeAll, first, founders, type RealNode, Site, untilRefusal } from './real-nodes.js';
 

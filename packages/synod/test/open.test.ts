@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { reserveAddress } from '@synod/testing/processes';
+import { reserveAddress } from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { open } from '../src/index.js';
 import { locks } from './support/locks.js';

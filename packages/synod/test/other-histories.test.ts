@@ -2,7 +2,7 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { clearMark } from '@synod/node/system';
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import { afterAll, expect, it } from 'vitest';
 import { closeAll, first, Site, untilRefusal, untilRemoved } from './real-nodes.js';
 

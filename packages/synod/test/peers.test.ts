@@ -1,5 +1,5 @@
 /** Real nodes whose lists of peers name nodes with data. The simulation of deploys covers the orders and the faults. */
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { closeAll, type RealNode, Site } from './real-nodes.js';
 

@@ -6,7 +6,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { Random } from '@synod/core';
 import { checkHistory, History, type Model } from '@synod/linearizability';
-import { temporaryDirectory } from '@synod/testing/processes';
+import { temporaryDirectory } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { type Call, ProcessCluster } from './support/process-cluster.js';
 

@@ -1,6 +1,6 @@
 /** The recovery of a quorum for `embed` and `open`, on the real disk and network. */
 import { join } from 'node:path';
-import { cleanUp, reserveAddress, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reserveAddress, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, describe, expect, it } from 'vitest';
 import { embed, machine, open, recoverQuorum } from '../src/index.js';
 

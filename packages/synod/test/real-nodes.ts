@@ -2,7 +2,7 @@
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type EngineKind, isSynodError } from '@synod/core';
-import { reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { expect, type TestContext, vi } from 'vitest';
 import { type Client, connect, type EmbeddedStore, embed, machine, open } from '../src/index.js';
 

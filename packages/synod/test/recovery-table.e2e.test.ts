@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { KvStateMachine } from '@synod/etcd-server/internal/embed';
 import { createCluster, readBackup, seedNode } from '@synod/node/backup';
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import { afterAll, expect, it } from 'vitest';
 import { recoverQuorum, restore } from '../src/index.js';
 import {

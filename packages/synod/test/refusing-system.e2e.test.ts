@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, it } from 'vitest';
 
 afterAll(cleanUp);

@@ -1,5 +1,5 @@
 /** Lists of peers that are deployed after a change: to undo it, or to bring the options up to date. */
-import { cleanUp } from '@synod/testing/processes';
+import { cleanUp } from '@synod/testing/internal/processes';
 import { afterAll, expect, it } from 'vitest';
 import { closeAll, first, founders, type RealNode, Site } from './real-nodes.js';
 

@@ -1,6 +1,6 @@
 /** One short path through the built package, with three real processes. */
 
-import { temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { ProcessCluster } from './support/process-cluster.js';
 

@@ -1,7 +1,7 @@
 /** Nodes on the real network and disk that have recorded the wrong incarnation of a peer. */
 import { join } from 'node:path';
 import { openWalDirectory } from '@synod/storage-wal';
-import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { machine, open } from '../src/index.js';
 

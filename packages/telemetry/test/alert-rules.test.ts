@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, requireProgram, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, requireProgram, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { alertDefinitions } from '../src/monitoring.js';
 

@@ -1,8 +1,7 @@
 /**
  * Support for tests of real processes: child processes, waiting for conditions, reserved ports, temporary directories,
  * and skipping tests whose requirements are missing. Node.js only.
- *
- * @packageDocumentation
+ * For Synod's own tests: it can change in any release.
  */
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';

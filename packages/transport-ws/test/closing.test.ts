@@ -1,7 +1,7 @@
 import { createServer } from 'node:net';
 import { type Clock, Random } from '@synod/core';
 import { ManualClock } from '@synod/core/memory';
-import { reservePorts } from '@synod/testing/processes';
+import { reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { platformClock } from '../src/callbacks.js';
 import { sealHello } from '../src/handshake/handshake-frames.js';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { Clock } from '@synod/core';
-import { reservePorts } from '@synod/testing/processes';
+import { reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { platformClock } from '../src/callbacks.js';
 import { sealHello, sealWelcome } from '../src/handshake/handshake-frames.js';

@@ -1,7 +1,7 @@
 /** A transport with few options, and two nodes whose options differ. */
 import { getEventListeners } from 'node:events';
 import { ManualClock } from '@synod/core/memory';
-import { reservePorts } from '@synod/testing/processes';
+import { reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createWebSocketTransport } from '../src/index.js';
 import {

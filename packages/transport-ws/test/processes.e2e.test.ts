@@ -3,7 +3,13 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { cleanUp, reservePorts, runCommand, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import {
+  cleanUp,
+  reservePorts,
+  runCommand,
+  Subprocess,
+  temporaryDirectory,
+} from '@synod/testing/internal/processes';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { closeNodes, startNode, untilDown, untilUp } from './test-node.js';
 

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import tls from 'node:tls';
-import { needs } from '@synod/testing/processes';
+import { needs } from '@synod/testing/internal/processes';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { createAuthority, issueCertificate } from '../src/certificates.js';

@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { type Clock, Random, type TransportHandler } from '@synod/core';
-import { eventually } from '@synod/testing/processes';
+import { eventually } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { WebSocketTransportOptions } from '../src/index.js';
 import { bytesOf, CallRecorder, closeNodes, failureOf, startNode, startPair, urlOf } from './test-node.js';

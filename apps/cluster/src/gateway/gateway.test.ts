@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import * as http from 'node:http';
 import { type HttpHandler, HttpServer, json, RestError } from '@synod/etcd-server/internal/http';
-import { reservePorts, waitFor } from '@synod/testing/processes';
+import { reservePorts, waitFor } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { type Gateway, startGateway } from './gateway.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';

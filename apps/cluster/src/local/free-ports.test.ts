@@ -1,5 +1,5 @@
 import * as net from 'node:net';
-import { reservePorts } from '@synod/testing/processes';
+import { reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { choosePorts } from './free-ports.js';
 

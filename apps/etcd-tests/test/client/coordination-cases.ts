@@ -4,8 +4,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { balancedFetch } from '@synod/balancer/fetch';
 import type { Client, Lock } from '@synod/etcd-client';
-import { encodeFrame } from '@synod/etcd-client/wire';
-import { eventually } from '@synod/testing/processes';
+import { encodeFrame } from '@synod/etcd-client/internal/wire';
+import { eventually } from '@synod/testing/internal/processes';
 import { expect } from 'vitest';
 import { aborted, collect, type Define, errorOf, range, record } from './target.js';
 

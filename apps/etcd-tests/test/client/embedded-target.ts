@@ -1,7 +1,7 @@
 /** The embedded store as a target of the client's suite, with all members in this process. */
 import * as path from 'node:path';
 import { embed } from '@synod/etcd-server';
-import { eventually, reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { eventually, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import type { Target } from './target.js';
 
 /** Opens the members. Each also listens on a port, for the tests that need a network. */

@@ -7,14 +7,14 @@ import {
   prefixBytes,
   RpcError,
   status,
-} from '@synod/etcd-client/wire';
+} from '@synod/etcd-client/internal/wire';
 import {
   eventually,
   requireProgram,
   reservePorts,
   Subprocess,
   temporaryDirectory,
-} from '@synod/testing/processes';
+} from '@synod/testing/internal/processes';
 import { expect } from 'vitest';
 import {
   aborted,

@@ -5,7 +5,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually, requireProgram, waitFor } from '@synod/testing/processes';
+import { eventually, requireProgram, waitFor } from '@synod/testing/internal/processes';
 import { expect, it } from 'vitest';
 import { type EtcdCluster, serverKinds } from '../../src/etcd-cluster.js';
 import { grpcClient, postJson } from '../etcd/clients.js';

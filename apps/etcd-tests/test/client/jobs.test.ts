@@ -6,7 +6,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, connect, type RunStatus } from '@synod/etcd-client';
-import { eventually, requireProgram, waitFor } from '@synod/testing/processes';
+import { eventually, requireProgram, waitFor } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { serverKinds } from '../../src/etcd-cluster.js';
 import { type FaultyCluster, startFaultyCluster } from '../etcd/faulty-cluster.js';

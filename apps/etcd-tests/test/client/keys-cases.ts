@@ -1,5 +1,5 @@
 import type { Schema } from '@synod/etcd-client';
-import { eventually } from '@synod/testing/processes';
+import { eventually } from '@synod/testing/internal/processes';
 import { expect } from 'vitest';
 import { collect, type Define, errorOf, range, record } from './target.js';
 

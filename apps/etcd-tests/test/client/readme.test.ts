@@ -1,7 +1,7 @@
 /** Runs the examples of the client's README, and compares their output with their `// prints:` comments. */
 import { readFileSync } from 'node:fs';
 import { startEtcd } from '@synod/etcd-server';
-import { cleanUp, Subprocess } from '@synod/testing/processes';
+import { cleanUp, Subprocess } from '@synod/testing/internal/processes';
 import { afterAll, expect, test } from 'vitest';
 
 const readme = readFileSync(new URL('../../../../packages/etcd-client/README.md', import.meta.url), 'utf8');

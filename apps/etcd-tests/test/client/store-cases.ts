@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually } from '@synod/testing/processes';
+import { eventually } from '@synod/testing/internal/processes';
 import { expect } from 'vitest';
 import { broken, collect, type Define, range, record } from './target.js';
 

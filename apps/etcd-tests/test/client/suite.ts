@@ -1,4 +1,4 @@
-import { cleanUp, requireProgram } from '@synod/testing/processes';
+import { cleanUp, requireProgram } from '@synod/testing/internal/processes';
 import { afterAll, describe, test } from 'vitest';
 import { elections, locks, registry } from './coordination-cases.js';
 import { lostMessages, otherProcesses, silentNetwork, stoppingMembers } from './failure-cases.js';

@@ -13,8 +13,8 @@ import {
   type Receiver,
   RpcError,
   status,
-} from '@synod/etcd-client/wire';
-import { waitFor } from '@synod/testing/processes';
+} from '@synod/etcd-client/internal/wire';
+import { waitFor } from '@synod/testing/internal/processes';
 import type { TestContext } from 'vitest';
 import { EtcdCluster, type ServerKind, untilReady } from '../../src/etcd-cluster.js';
 

@@ -2,8 +2,8 @@
 import { writeFile } from 'node:fs/promises';
 import * as path from 'node:path';
 import { type Client, connect, type TlsOptions } from '@synod/etcd-client';
-import { Connection, openChannels } from '@synod/etcd-client/wire';
-import { cleanUp, eventually, requireProgram, temporaryDirectory } from '@synod/testing/processes';
+import { Connection, openChannels } from '@synod/etcd-client/internal/wire';
+import { cleanUp, eventually, requireProgram, temporaryDirectory } from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterAll, expect, test } from 'vitest';
 import { EtcdCluster } from '../../src/etcd-cluster.js';

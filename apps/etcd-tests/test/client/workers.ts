@@ -4,7 +4,7 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { Subprocess } from '@synod/testing/processes';
+import { Subprocess } from '@synod/testing/internal/processes';
 import { onTestFinished } from 'vitest';
 import type { EtcdCluster } from '../../src/etcd-cluster.js';
 import { steppedClock } from '../etcd/faulty-cluster.js';

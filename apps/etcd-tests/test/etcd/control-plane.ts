@@ -7,7 +7,7 @@ import * as https from 'node:https';
 import * as path from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { reservePorts, Subprocess, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { reservePorts, Subprocess, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 
 /** The fields of objects, lists and errors that the tests read. */
 export interface Resource {

@@ -1,6 +1,6 @@
 /** Runs one script of etcdctl commands on both engines, and on etcd itself to show that its expectations are etcd's. */
 import * as path from 'node:path';
-import { eventually, requireProgram, reserveAddress, Subprocess } from '@synod/testing/processes';
+import { eventually, requireProgram, reserveAddress, Subprocess } from '@synod/testing/internal/processes';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { EtcdCluster, serverKinds, untilReady } from '../../src/etcd-cluster.js';
 

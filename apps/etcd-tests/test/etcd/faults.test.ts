@@ -4,7 +4,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { waitFor } from '@synod/testing/processes';
+import { waitFor } from '@synod/testing/internal/processes';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Member } from '../../src/etcd-cluster.js';
 import { grpcClient, jsonClient } from './clients.js';

@@ -1,7 +1,7 @@
 /** A cluster of `synod etcd` or of etcd whose processes, links, disks and clocks can be made to fail. */
 import { randomInt } from 'node:crypto';
 import * as fs from 'node:fs/promises';
-import { runCommand, waitFor } from '@synod/testing/processes';
+import { runCommand, waitFor } from '@synod/testing/internal/processes';
 import { expect, onTestFinished } from 'vitest';
 import {
   EtcdCluster,

@@ -1,6 +1,6 @@
 /** A Kubernetes control plane runs on `synod etcd` while members are killed. Part of `npm test -- --long`. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cleanUp, eventually, requireKubernetes, waitFor } from '@synod/testing/processes';
+import { cleanUp, eventually, requireKubernetes, waitFor } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { EtcdCluster, restart } from '../../src/etcd-cluster.js';
 import { type ControlPlane, type Resource, startControlPlane } from './control-plane.js';

@@ -1,5 +1,5 @@
 /** Five real nodes in partitioned and slow networks. The simulations of partial connectivity check the recovery times. */
-import { eventually } from '@synod/testing/processes';
+import { eventually } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { EtcdCluster, type Member, nodeIds, type ServerKind } from '../../src/etcd-cluster.js';
 import { postJson } from './clients.js';

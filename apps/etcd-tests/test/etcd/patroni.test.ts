@@ -2,7 +2,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { requireProgram, reserveAddress, runCommand, Subprocess } from '@synod/testing/processes';
+import { requireProgram, reserveAddress, runCommand, Subprocess } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished } from 'vitest';
 import { EtcdCluster } from '../../src/etcd-cluster.js';
 

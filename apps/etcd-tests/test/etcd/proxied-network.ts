@@ -5,7 +5,7 @@
 
 import { once } from 'node:events';
 import * as net from 'node:net';
-import { reservePorts } from '@synod/testing/processes';
+import { reservePorts } from '@synod/testing/internal/processes';
 import type { MemberPlace } from '../../src/etcd-cluster.js';
 
 /** Maximum number of bytes that a proxy buffers for one direction before it stops reading. */

@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { History, type KeyValueInput, type KeyValueOutput } from '@synod/linearizability';
-import { waitFor } from '@synod/testing/processes';
+import { waitFor } from '@synod/testing/internal/processes';
 import { type Client, ttlSeconds, type WatchEvent } from './clients.js';
 import { type Change, counterPrefix, type LeaseTimes } from './observations.js';
 

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { programFile } from '@synod/etcd-tests';
-import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 
 /** The fields of a node's status that are read here. */

@@ -5,7 +5,7 @@
 
 import { writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { residentBytes, waitFor } from '@synod/testing/processes';
+import { residentBytes, waitFor } from '@synod/testing/internal/processes';
 import { Command, InvalidArgumentError } from 'commander';
 import { type AttackedCluster, type AttackedNodeStatus, withCluster } from './attacked-cluster.js';
 import { type Attack, attacks, type Target } from './attacks.js';

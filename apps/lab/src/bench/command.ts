@@ -1,7 +1,7 @@
 /** `npm run bench`: measures engines, replicas and a cluster, and compares the packages with their best peers. */
 import { writeFile } from 'node:fs/promises';
 import * as os from 'node:os';
-import { cleanUp, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { Command } from 'commander';
 import { parseSeconds, someOf } from '../flags.js';
 import { alignedTable, type Row } from '../measuring.js';

@@ -1,7 +1,7 @@
 /** Measures what a user gets through the package `synod` and through etcd's API, beside etcd itself. */
 
 import { serverKinds } from '@synod/etcd-tests';
-import { killSubprocesses, runCommand } from '@synod/testing/processes';
+import { killSubprocesses, runCommand } from '@synod/testing/internal/processes';
 import { buildLoadProgram, runJsonLoad, runLoad } from '../etcd/load.js';
 import { Comparison, measureGrowth, measureSpeed } from '../etcd/measurements.js';
 import type { Row } from '../measuring.js';

@@ -3,7 +3,7 @@
  * queues, limits or heartbeats. socket.io is the best-known package with comparable features.
  */
 import { fileURLToPath } from 'node:url';
-import { killSubprocesses, Subprocess } from '@synod/testing/processes';
+import { killSubprocesses, Subprocess } from '@synod/testing/internal/processes';
 import { type Row, times } from '../measuring.js';
 import { type BenchOptions, takeTurns } from './harness.js';
 import type { Flood, FloodFigures, WireName } from './transport-process.js';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '@synod/core';
-import { cleanUp, residentBytes } from '@synod/testing/processes';
+import { cleanUp, residentBytes } from '@synod/testing/internal/processes';
 import { Command } from 'commander';
 import { countFrom, parseCount, someOf } from '../flags.js';
 import { varyChoices } from '../steps/requests.js';

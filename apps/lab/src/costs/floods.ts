@@ -1,5 +1,5 @@
 /** The kinds of input that `costs` sends. Each is what one connection sends, derived from a list of random choices. */
-import { encodeFrame, messageType } from '@synod/etcd-client/wire';
+import { encodeFrame, messageType } from '@synod/etcd-client/internal/wire';
 import { upgradeRequest, webSocketFrame } from '../attacks/attacks.js';
 import type { Chooser } from '../steps/requests.js';
 

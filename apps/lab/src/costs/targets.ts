@@ -1,6 +1,6 @@
 /** Starts the program or `embed` in a process that has the limits of a container with 512 MiB. */
 import { HttpClient, programFile } from '@synod/etcd-tests';
-import { reservePorts, Subprocess, temporaryDirectory, waitFor } from '@synod/testing/processes';
+import { reservePorts, Subprocess, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 
 /** The memory limit of a target, in MiB. */
 export const limitMiB = 512;

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { describeThrown } from '@synod/core/toolkit';
 import { serverKinds } from '@synod/etcd-tests';
-import { cleanUp, runCommand, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, runCommand, temporaryDirectory } from '@synod/testing/internal/processes';
 import { Command } from 'commander';
 import { parseCount, someOf } from '../flags.js';
 import { buildLoadProgram } from './load.js';

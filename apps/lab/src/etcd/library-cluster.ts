@@ -3,7 +3,7 @@ import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { EngineKind } from '@synod/core';
 import { nodeIds } from '@synod/etcd-tests';
-import { reserveAddress, Subprocess } from '@synod/testing/processes';
+import { reserveAddress, Subprocess } from '@synod/testing/internal/processes';
 import type { LibraryOptions } from './library-process.js';
 import type { LoadRunner, Timing } from './load.js';
 

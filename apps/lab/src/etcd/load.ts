@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { HttpClient } from '@synod/etcd-tests';
-import { runCommand, Subprocess } from '@synod/testing/processes';
+import { runCommand, Subprocess } from '@synod/testing/internal/processes';
 import { concurrently, quantile } from '../measuring.js';
 
 /** The flags of the load generator, which are described in its `main.go`. */

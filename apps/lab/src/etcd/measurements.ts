@@ -6,7 +6,7 @@
 
 import { readFileSync } from 'node:fs';
 import { EtcdCluster, programFile, restart, type ServerKind } from '@synod/etcd-tests';
-import { reserveAddress, residentBytes, Subprocess } from '@synod/testing/processes';
+import { reserveAddress, residentBytes, Subprocess } from '@synod/testing/internal/processes';
 import { alignedTable, median, type Row, show } from '../measuring.js';
 import { startLibraryNodes } from './library-cluster.js';
 import { type Load, type LoadRunner, runLoad } from './load.js';

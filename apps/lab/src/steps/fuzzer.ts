@@ -9,7 +9,7 @@ import { connect } from 'node:http2';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@synod/core';
-import { encodeFrame, methods, prefixBytes } from '@synod/etcd-client/wire';
+import { encodeFrame, methods, prefixBytes } from '@synod/etcd-client/internal/wire';
 import { type Etcd, startEtcd } from '@synod/etcd-server';
 import { encodeControl, storeOf } from '@synod/etcd-server/internal';
 import { keyAt, kinds, putsFrom, type Request, revocation, sharedLease, varyChoices } from './requests.js';

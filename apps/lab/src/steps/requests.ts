@@ -1,6 +1,6 @@
 /** The kinds of requests that the fuzzer sends. Each derives its size and its options from a list of random numbers. */
 import type { Random } from '@synod/core';
-import type { Wire } from '@synod/etcd-client/wire';
+import type { Wire } from '@synod/etcd-client/internal/wire';
 
 /** A request for gRPC or the JSON gateway. */
 export interface Request {

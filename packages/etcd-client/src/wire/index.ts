@@ -1,8 +1,6 @@
 /**
  * The protobuf codec of etcd's API and the client's transport, shared with `@synod/etcd-server`. Applications do not
  * need this entry point, and it may change in any release.
- *
- * @module wire
  */
 
 export { createClient } from '../client.js';

@@ -1,6 +1,6 @@
 /** Identifies the user of a call and checks permissions. */
 
-import type { Call } from '@synod/etcd-client/wire';
+import type { Call } from '@synod/etcd-client/internal/wire';
 import type { StoreSettings } from '@synod/node';
 import { etcdError } from '../errors.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';

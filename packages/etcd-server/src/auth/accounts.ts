@@ -1,6 +1,6 @@
 /** Users and roles. They are stored as JSON in the metadata of the replicated store. */
 import { parseBytes } from '@synod/core/toolkit';
-import { RpcError, status, type Wire } from '@synod/etcd-client/wire';
+import { RpcError, status, type Wire } from '@synod/etcd-client/internal/wire';
 import { intervalOf, type KeyInterval, type KeyRange, type KeyText } from '../kv/index.js';
 import { type SeededKey, seededKey } from '../kv/store/large-map.js';
 

@@ -1,6 +1,6 @@
 /** Hashes and verifies the passwords of users. */
 import { addressKey, onAbort } from '@synod/core/toolkit';
-import { type Call, RpcError, status } from '@synod/etcd-client/wire';
+import { type Call, RpcError, status } from '@synod/etcd-client/internal/wire';
 import { loadCode } from '@synod/node/internal/tasks';
 import { etcdError } from '../errors.js';
 import type { User } from './accounts.js';

@@ -22,7 +22,7 @@ import {
 } from 'node:crypto';
 import { InvalidArgumentError } from '@synod/core';
 import { describeThrown, parseChoice } from '@synod/core/toolkit';
-import { RpcError, status } from '@synod/etcd-client/wire';
+import { RpcError, status } from '@synod/etcd-client/internal/wire';
 import type { JwtSettings } from '@synod/node';
 import { loadCode } from '@synod/node/internal/tasks';
 import { etcdError } from '../errors.js';

@@ -1,5 +1,5 @@
 /** Counts the calls of etcd's API: for the metrics, and as the traffic from which the diagnosis learns what clients experience. */
-import { type MethodName, status } from '@synod/etcd-client/wire';
+import { type MethodName, status } from '@synod/etcd-client/internal/wire';
 import { Histogram, type MetricValues, type Sample } from '@synod/telemetry';
 import type { RecentTraffic } from '@synod/telemetry/internal';
 import type { CallInterceptor } from '../services/call-gate.js';

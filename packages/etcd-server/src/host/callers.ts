@@ -1,6 +1,6 @@
 /** Finds out whether the client of a connection has logged in, before anything but the headers of its request is read. */
 import type { Socket } from 'node:net';
-import type { RpcError } from '@synod/etcd-client/wire';
+import type { RpcError } from '@synod/etcd-client/internal/wire';
 import type { AnonymousConnections } from '@synod/node/internal';
 import { anyUser } from '../auth/access-control.js';
 import { toEtcdError } from '../errors.js';

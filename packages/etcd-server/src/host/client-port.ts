@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '@synod/core';
 import { deferred, describeThrown } from '@synod/core/toolkit';
-import { RpcError, status } from '@synod/etcd-client/wire';
+import { RpcError, status } from '@synod/etcd-client/internal/wire';
 import type { StoreSettings } from '@synod/node';
 import { anonymousTurn, simulated } from '@synod/node/internal';
 import type { OpenStore } from '../etcd-server.js';

@@ -19,7 +19,7 @@ import {
   type StreamListener,
   status,
   type Unary,
-} from '@synod/etcd-client/wire';
+} from '@synod/etcd-client/internal/wire';
 import { etcdError } from '../errors.js';
 import type { OpenStore } from '../etcd-server.js';
 import { handlerOf } from '../services/call-gate.js';

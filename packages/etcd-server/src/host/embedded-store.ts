@@ -4,7 +4,7 @@ import { createSecureContext } from 'node:tls';
 import { InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
 import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import type { CloseOptions } from '@synod/etcd-client';
-import { createClient, parseCloseOptions } from '@synod/etcd-client/wire';
+import { createClient, parseCloseOptions } from '@synod/etcd-client/internal/wire';
 import { type ClusterNode, parseUrls } from '@synod/node';
 import {
   applicationOptionNames,

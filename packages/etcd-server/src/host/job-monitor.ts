@@ -1,5 +1,11 @@
 /** Measures for the diagnosis how long callers wait for the holders of locks, and how the schedules are doing. */
-import { contenderOf, isLockKey, lateFromOf, recordFormat, scheduleKeys } from '@synod/etcd-client/wire';
+import {
+  contenderOf,
+  isLockKey,
+  lateFromOf,
+  recordFormat,
+  scheduleKeys,
+} from '@synod/etcd-client/internal/wire';
 import type { MetricValues } from '@synod/telemetry';
 import { formatDuration, type Occurrences } from '@synod/telemetry/internal';
 import { type KeyValue, keysWith, keyText } from '../kv/index.js';

@@ -1,6 +1,6 @@
 /** What a node tells operators about the locks, schedules and shares of its clients. Each query limits its work. */
 import type { Steps } from '@synod/core';
-import { JobOverview, type JobsDocument } from '@synod/etcd-client/wire';
+import { JobOverview, type JobsDocument } from '@synod/etcd-client/internal/wire';
 import { isStepFull } from '@synod/node/internal/tasks';
 import { type KeyRange, type KeyValue, type KvStateMachine, keysWith, keyText } from '../kv/index.js';
 

@@ -1,7 +1,7 @@
 /** Requires etcd's role root for the routes of operators, while authentication is enabled. */
 import type { ServerResponse } from 'node:http';
 import type { NodeId, RecoveredState } from '@synod/core';
-import { type Call, RpcError, status } from '@synod/etcd-client/wire';
+import { type Call, RpcError, status } from '@synod/etcd-client/internal/wire';
 import { rootOnly } from '../auth/access-control.js';
 import { mayEnableAuth, root } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';

@@ -6,7 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Channel, decode, encodeFrame, prefixBytes } from '@synod/etcd-client/wire';
+import { type Channel, decode, encodeFrame, prefixBytes } from '@synod/etcd-client/internal/wire';
 import type { ClusterNode } from '@synod/node';
 import { ownerOnly, processTable } from '@synod/node/internal';
 import type { ProcessLeases } from './process-leases.js';

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { describeThrown, parseInteger } from '@synod/core/toolkit';
 import type { Client, CloseOptions } from '@synod/etcd-client';
-import { createClient, openChannels } from '@synod/etcd-client/wire';
+import { createClient, openChannels } from '@synod/etcd-client/internal/wire';
 import type { NodeSettings } from '@synod/node';
 import { warn } from '@synod/node/internal';
 import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '../embed-types.js';

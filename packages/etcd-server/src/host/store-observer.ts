@@ -1,7 +1,7 @@
 /** Adds the key-value store to the observer of a node: its status, alarms, metrics and the names of its members. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { JobsDocument } from '@synod/etcd-client/wire';
+import type { JobsDocument } from '@synod/etcd-client/internal/wire';
 import type { MemberRequest, NodeOptions } from '@synod/node';
 import { ownerOnly } from '@synod/node/internal';
 import {

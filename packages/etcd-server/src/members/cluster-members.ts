@@ -4,7 +4,7 @@
  * leader promotes it once it has caught up. So adding a member that never starts cannot cause a loss of quorum.
  */
 import { isSynodError, type LogIndex, type Member, type NodeId } from '@synod/core';
-import type { Decoded, Wire } from '@synod/etcd-client/wire';
+import type { Decoded, Wire } from '@synod/etcd-client/internal/wire';
 import type { ClusterNode, MemberRequest } from '@synod/node';
 import { recoveriesOf } from '@synod/node/internal';
 import { etcdError } from '../errors.js';

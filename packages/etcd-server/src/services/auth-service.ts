@@ -1,6 +1,6 @@
 /** The service `Auth`: logins, and the management of users and roles. */
 
-import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
+import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/internal/wire';
 import { type Rule, rootOnly } from '../auth/access-control.js';
 import {
   type Accounts,

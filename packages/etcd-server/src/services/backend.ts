@@ -1,7 +1,7 @@
 /** What all services share: authorized reads and writes, alarms, and response headers. */
 
 import { isSynodError, type Steps } from '@synod/core';
-import type { Call, Wire } from '@synod/etcd-client/wire';
+import type { Call, Wire } from '@synod/etcd-client/internal/wire';
 import { type Scheduler, type StoreSettings, WorkQueue } from '@synod/node';
 import { finishSteps, nextStep } from '@synod/node/internal/tasks';
 import { AccessControl, type Rule } from '../auth/access-control.js';

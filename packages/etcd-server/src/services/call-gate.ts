@@ -10,7 +10,7 @@ import {
   type Sink,
   type Streaming,
   type Unary,
-} from '@synod/etcd-client/wire';
+} from '@synod/etcd-client/internal/wire';
 import type { Scheduler } from '@synod/node';
 import { etcdError, toEtcdError } from '../errors.js';
 import { visitInSlices } from '../slices.js';

@@ -1,6 +1,6 @@
 /** The service `Cluster`: authorizes changes of members and passes them to `ClusterMembers`. */
 
-import type { Call, EtcdServices } from '@synod/etcd-client/wire';
+import type { Call, EtcdServices } from '@synod/etcd-client/internal/wire';
 import { anyUser, rootOnly } from '../auth/access-control.js';
 import type { Backend } from './backend.js';
 

@@ -2,7 +2,7 @@
  * etcd's downgrade procedure. Synod's formats do not depend on the reported version, so a downgrade only lowers the
  * version of the cluster. It is complete on a member once that member reports the target version.
  */
-import type { Call, Wire } from '@synod/etcd-client/wire';
+import type { Call, Wire } from '@synod/etcd-client/internal/wire';
 import { rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
 import { encodeControl } from '../kv/index.js';

@@ -7,7 +7,7 @@ import {
   RpcError,
   status,
   type Wire,
-} from '@synod/etcd-client/wire';
+} from '@synod/etcd-client/internal/wire';
 import { type Rule, rootOnly } from '../auth/access-control.js';
 import type { Rights } from '../auth/accounts.js';
 import { etcdError } from '../errors.js';

@@ -1,7 +1,7 @@
 /** The service `Lease`. Expiry is in `replication/lease-expiry.ts`. */
 
 import type { Steps } from '@synod/core';
-import { type Call, type EtcdServices, RpcError, type Wire } from '@synod/etcd-client/wire';
+import { type Call, type EtcdServices, RpcError, type Wire } from '@synod/etcd-client/internal/wire';
 import { anyUser, type Rule } from '../auth/access-control.js';
 import { etcdError, toEtcdError } from '../errors.js';
 import { encodeControl, keyText } from '../kv/index.js';

@@ -4,7 +4,7 @@
  * contender whose key has the lowest create revision is the owner.
  */
 
-import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
+import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/internal/wire';
 import { etcdError, toEtcdError } from '../errors.js';
 import {
   encodeTransaction,

@@ -1,5 +1,5 @@
 /** The service `Maintenance`: status, alarms, hashes, snapshots, leadership transfer and downgrade. */
-import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/wire';
+import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/internal/wire';
 import { anyUser, rootOnly } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';
 import { encodeControl, type KvStateMachine } from '../kv/index.js';

@@ -8,7 +8,7 @@ import {
   lockLimitName,
   status,
   type Wire,
-} from '@synod/etcd-client/wire';
+} from '@synod/etcd-client/internal/wire';
 import { memoryShare } from '@synod/node/internal';
 import { isStepFull, sleep } from '@synod/node/internal/tasks';
 import { etcdError, toEtcdError } from '../errors.js';

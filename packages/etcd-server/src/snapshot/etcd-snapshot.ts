@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs';
 import { DecodeError, type Steps, SynodError } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
-import { decode, encode } from '@synod/etcd-client/wire';
+import { decode, encode } from '@synod/etcd-client/internal/wire';
 import { isStepFull } from '@synod/node/internal/tasks';
 import { systemScheduler } from '@synod/node/system';
 import {

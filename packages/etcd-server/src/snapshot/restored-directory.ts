@@ -8,7 +8,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { DecodeError } from '@synod/core';
-import { decode } from '@synod/etcd-client/wire';
+import { decode } from '@synod/etcd-client/internal/wire';
 import type { KvStateMachine } from '../kv/index.js';
 import type { NamedMember } from '../members/cluster-members.js';
 import { nodeIdOf } from '../members/member-addresses.js';

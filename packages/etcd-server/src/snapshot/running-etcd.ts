@@ -4,7 +4,7 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { EtcdError, type TlsOptions } from '@synod/etcd-client';
-import { Connection, openChannels, RpcError, status } from '@synod/etcd-client/wire';
+import { Connection, openChannels, RpcError, status } from '@synod/etcd-client/internal/wire';
 import { ownerOnly } from '@synod/node/internal';
 import type { KeyValue, KvStateMachine } from '../kv/index.js';
 import { readEtcdSnapshot } from './etcd-snapshot.js';

@@ -1,6 +1,6 @@
 import { deepStrictEqual } from 'node:assert';
 import type { Steps } from '@synod/core';
-import type { Wire } from '@synod/etcd-client/wire';
+import type { Wire } from '@synod/etcd-client/internal/wire';
 import { finishSteps, nextStep } from '@synod/node/internal/tasks';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';

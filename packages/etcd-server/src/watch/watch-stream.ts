@@ -6,7 +6,7 @@
  */
 
 import type { Steps } from '@synod/core';
-import type { Sink, Wire } from '@synod/etcd-client/wire';
+import type { Sink, Wire } from '@synod/etcd-client/internal/wire';
 import { finishSteps, isStepFull } from '@synod/node/internal/tasks';
 import { etcdError } from '../errors.js';
 import type { Change, KeyInterval, KvStateMachine } from '../kv/index.js';

@@ -1,5 +1,5 @@
 /** Limits the total memory for buffered requests, or for buffered responses, when clients send or read slowly. */
-import { RpcError, status } from '@synod/etcd-client/wire';
+import { RpcError, status } from '@synod/etcd-client/internal/wire';
 import { systemScheduler } from '@synod/node/system';
 import { visitInSlices } from '../slices.js';
 

@@ -5,7 +5,7 @@ import * as http from 'node:http';
 import type { Socket } from 'node:net';
 import * as tls from 'node:tls';
 import { SynodError } from '@synod/core';
-import { type EtcdServices, methods, type StandardServices } from '@synod/etcd-client/wire';
+import { type EtcdServices, methods, type StandardServices } from '@synod/etcd-client/internal/wire';
 import { memoryShare, paceInput } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
 import { visitInSlices } from '../slices.js';

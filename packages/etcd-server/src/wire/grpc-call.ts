@@ -10,7 +10,7 @@ import {
   RpcError,
   rpcErrorOf,
   status,
-} from '@synod/etcd-client/wire';
+} from '@synod/etcd-client/internal/wire';
 import { encodeHeaders } from './hpack.js';
 import type { Http2Stream } from './http2-stream.js';
 import { borrowCopy, encodeFrameInSteps, type Pieces } from './large-messages.js';

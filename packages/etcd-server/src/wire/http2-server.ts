@@ -1,7 +1,7 @@
 /** The HTTP/2 connections of a server: the memory of their streams, and the routing of each stream. */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
+import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/internal/wire';
 import { memoryShare } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
 import { visitInSlices } from '../slices.js';

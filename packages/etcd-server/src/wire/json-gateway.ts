@@ -3,7 +3,13 @@ import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:ht
 import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import type { Steps } from '@synod/core';
-import { encodedSize, type Method, type RpcError, rpcErrorOf, status } from '@synod/etcd-client/wire';
+import {
+  encodedSize,
+  type Method,
+  type RpcError,
+  rpcErrorOf,
+  status,
+} from '@synod/etcd-client/internal/wire';
 import { runInOrder } from '@synod/node/internal';
 import { finishSteps } from '@synod/node/internal/tasks';
 import { decodeJsonInSteps, encodeJson, JsonScanner } from './json.js';

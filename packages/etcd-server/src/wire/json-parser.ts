@@ -3,7 +3,7 @@
  * of field names, and rounds the lease ids that clients send as numbers.
  */
 import type { Steps } from '@synod/core';
-import { tooManyOperations } from '@synod/etcd-client/wire';
+import { tooManyOperations } from '@synod/etcd-client/internal/wire';
 import { isStepFull } from '@synod/node/internal/tasks';
 
 /** `JSON.parse` is faster, and takes about a millisecond at most for a text of this length. */

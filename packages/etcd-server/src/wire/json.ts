@@ -11,7 +11,7 @@ import {
   saturate,
   setField,
   tooManyOperations,
-} from '@synod/etcd-client/wire';
+} from '@synod/etcd-client/internal/wire';
 import { isStepFull } from '@synod/node/internal/tasks';
 import { parseJsonInSteps } from './json-parser.js';
 

@@ -10,7 +10,7 @@ import {
   type Message,
   type MessageType,
   prefixBytes,
-} from '@synod/etcd-client/wire';
+} from '@synod/etcd-client/internal/wire';
 import { encodeJson } from './json.js';
 
 /** The encoding so far. */

@@ -13,7 +13,7 @@ import {
   type StreamListener,
   status,
   type Unary,
-} from '@synod/etcd-client/wire';
+} from '@synod/etcd-client/internal/wire';
 import { type AnonymousConnections, anonymousScheduler } from '@synod/node/internal';
 import { systemScheduler } from '@synod/node/system';
 import { inSlices } from '../slices.js';

@@ -10,7 +10,7 @@ import {
   type StandardServices,
   status,
   type Wire,
-} from '@synod/etcd-client/wire';
+} from '@synod/etcd-client/internal/wire';
 import { systemScheduler } from '@synod/node/system';
 import { visitInSlices } from '../slices.js';
 

@@ -12,7 +12,7 @@ import {
   type MessageType,
   messageType,
   setField,
-} from '@synod/etcd-client/wire';
+} from '@synod/etcd-client/internal/wire';
 import { finishSteps } from '@synod/node/internal/tasks';
 import { expect, test } from 'vitest';
 import { decodeJsonInSteps, encodeJson, JsonScanner } from '../../src/wire/json.js';

@@ -3,8 +3,8 @@
  * each call or message that the server handles, so the tests count work and do not depend on the machine.
  */
 import { connect } from 'node:net';
-import { status } from '@synod/etcd-client/wire';
-import { eventually } from '@synod/testing/processes';
+import { status } from '@synod/etcd-client/internal/wire';
+import { eventually } from '@synod/testing/internal/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { encodeHeaders } from '../../src/wire/hpack.js';
 import { flags, frameTypes } from '../../src/wire/http2-frames.js';

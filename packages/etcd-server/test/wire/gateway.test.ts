@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect } from 'node:net';
-import { RpcError, status } from '@synod/etcd-client/wire';
-import { eventually } from '@synod/testing/processes';
+import { RpcError, status } from '@synod/etcd-client/internal/wire';
+import { eventually } from '@synod/testing/internal/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { type ClientOptions, WebSocket } from 'ws';
 import { echo, serve } from './stub-server.js';

@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { Random } from '@synod/core';
-import { encode, status } from '@synod/etcd-client/wire';
-import { eventually } from '@synod/testing/processes';
+import { encode, status } from '@synod/etcd-client/internal/wire';
+import { eventually } from '@synod/testing/internal/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { encodeHeaders, HeaderDecoder } from '../../src/wire/hpack.js';
 import { errorCodes, flags, frameTypes } from '../../src/wire/http2-frames.js';

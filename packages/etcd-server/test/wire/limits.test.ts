@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { connect } from 'node:net';
-import { encode, status, type Wire } from '@synod/etcd-client/wire';
-import { eventually } from '@synod/testing/processes';
+import { encode, status, type Wire } from '@synod/etcd-client/internal/wire';
+import { eventually } from '@synod/testing/internal/processes';
 import { expect, test, vi } from 'vitest';
 import { codecOf, echo, framed, rawClient, serve, statusOf } from './stub-server.js';
 

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import * as grpc from '@grpc/grpc-js';
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
-import { type EtcdServices, files, type Message, methods } from '@synod/etcd-client/wire';
+import { type EtcdServices, files, type Message, methods } from '@synod/etcd-client/internal/wire';
 import { onTestFinished } from 'vitest';
 import { ClientProtocols, type ClientProtocolsOptions } from '../../src/wire/client-protocols.js';
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/processes';
+import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { type NodeOptions, openNode } from '../index.js';
 import { describeCluster, openSystemPlatform, type SystemPlatformOptions } from '../system.js';

@@ -13,7 +13,7 @@ import {
   type StreamListener,
   status,
   type Unary,
-} from '@synod/etcd-client/wire';
+} from '@synod/etcd-client/internal/wire';
 import type { SimulatePort } from '@synod/etcd-server/internal';
 import { sleep } from '@synod/node/internal/tasks';
 import type { Machine } from '../machine.js';

@@ -1,6 +1,6 @@
 /** Injects the faults of a script of applications. Each function resolves when its fault has ended. */
 import { Random } from '@synod/core';
-import type { Call, EtcdServices } from '@synod/etcd-client/wire';
+import type { Call, EtcdServices } from '@synod/etcd-client/internal/wire';
 import { pick } from '@synod/testing/simulation';
 import { freeDisk } from '../machine.js';
 import type { CutDirection } from '../simulated-network.js';

@@ -4,7 +4,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, reservePorts, Subprocess, waitFor } from '@synod/testing/processes';
+import { cleanUp, reservePorts, Subprocess, waitFor } from '@synod/testing/internal/processes';
 
 /** A call as its process reported it. Times are in milliseconds. */
 export interface Call {

@@ -7,7 +7,7 @@ import { createMembership, type EngineStart, logStart } from '@synod/core';
 import { readRecording, replayRun } from '@synod/core/recording';
 import { parseSettings, timingOf } from '@synod/node/internal';
 import { createRaftEngine, raftMessageCodec, restoreRaftEngine } from '@synod/raft';
-import { needs } from '@synod/testing/processes';
+import { needs } from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { NodeRecording, type RecordingEvent } from './node-recording.js';
 import { RecordingFiles, recordingExtension } from './recording-files.js';

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { needs } from '@synod/testing/processes';
+import { needs } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ProcessMonitor } from './process-monitor.js';
 

@@ -16,7 +16,7 @@ import {
 } from '@synod/balancer';
 import { balancedFetch } from '@synod/balancer/fetch';
 import { balance } from '@synod/balancer/undici';
-import { reservePorts } from '@synod/testing/processes';
+import { reservePorts } from '@synod/testing/internal/processes';
 import { type Comparison, type Repeat, repeating } from './comparison.js';
 
 interface Dispatcher {

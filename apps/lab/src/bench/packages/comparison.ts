@@ -7,7 +7,7 @@ import { createRequire } from 'node:module';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { Subprocess } from '@synod/testing/processes';
+import { Subprocess } from '@synod/testing/internal/processes';
 import { build } from 'esbuild';
 import { type Row, times } from '../../measuring.js';
 import { type BenchOptions, nanosecondsEach, takeTurns } from '../harness.js';

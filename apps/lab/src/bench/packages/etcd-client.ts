@@ -5,7 +5,7 @@ import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { connect } from '@synod/etcd-client';
 import { EtcdCluster } from '@synod/etcd-tests';
-import { Subprocess } from '@synod/testing/processes';
+import { Subprocess } from '@synod/testing/internal/processes';
 import type * as etcd3 from 'etcd3';
 import { concurrently, type Row, times } from '../../measuring.js';
 import { type BenchOptions, takeTurns } from '../harness.js';

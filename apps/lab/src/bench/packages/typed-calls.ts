@@ -1,7 +1,7 @@
 /** Compares the typed calls of `@synod/transport-ws` with birpc over `ws`. Both ends run in this process, over loopback. */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
-import { reservePorts } from '@synod/testing/processes';
+import { reservePorts } from '@synod/testing/internal/processes';
 import { createWebSocketTransport, typedCalls } from '@synod/transport-ws';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { Comparison, Repeat } from './comparison.js';

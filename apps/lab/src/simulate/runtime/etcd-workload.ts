@@ -1,6 +1,6 @@
 /** etcd's services on every node, clients that use keys and leases at any node, and the rules for what they observe. */
 import { decodeUtf8, encodeUtf8, isSynodError } from '@synod/core';
-import { decode } from '@synod/etcd-client/wire';
+import { decode } from '@synod/etcd-client/internal/wire';
 import {
   EtcdServer,
   type EtcdServices,
