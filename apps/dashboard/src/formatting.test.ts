@@ -1,4 +1,3 @@
-import { ballotOf } from '@synod/paxos';
 import { describe, expect, it } from 'vitest';
 import {
   formatAmount,
@@ -72,7 +71,7 @@ describe('formatting', () => {
 describe('formatTerm', () => {
   it('shows the term of Raft, and round and proposer of a Paxos ballot', () => {
     expect(formatTerm('raft', 1234)).toBe('term 1,234');
-    expect(formatTerm('paxos', ballotOf(3, 1))).toBe('ballot 3.1');
+    expect(formatTerm('paxos', 3 * 1024 + 1)).toBe('ballot 3.1');
   });
 
   it('shows an unknown term as ?', () => {

@@ -1,7 +1,7 @@
 /** Checked by the compiler: `Blob`, `fetch` and WebCrypto accept only views of an `ArrayBuffer`. */
 import type { ByteReader, ByteWriter, Entry, encodeUtf8, SnapshotReader } from '@synod/core';
 import type { OpenedFrame, ReceiverEffects, sealFrame } from '@synod/integrity';
-import type { SynodStatus } from '@synod/paxos';
+import type { SingleDecreeStatus } from '@synod/paxos';
 import { expectTypeOf, it } from 'vitest';
 
 it('returned bytes have a type that the web platform accepts', () => {
@@ -12,6 +12,6 @@ it('returned bytes have a type that the web platform accepts', () => {
     | Entry['data']
     | Extract<OpenedFrame, { type: 'whole' }>['payload']
     | ReceiverEffects['deliver'][number]
-    | NonNullable<SynodStatus['decided']>
+    | NonNullable<SingleDecreeStatus['decided']>
   >().toEqualTypeOf<Uint8Array<ArrayBuffer>>();
 });

@@ -1,6 +1,6 @@
 /** Both engines as a first-time user drives them: without a runtime, and perhaps without TypeScript. */
 import type { ConsensusEngine, EngineMessage } from '@synod/core';
-import { createMultiPaxosEngine, SynodNode } from '@synod/paxos';
+import { createMultiPaxosEngine, SingleDecreePaxos } from '@synod/paxos';
 import { createRaftEngine } from '@synod/raft';
 import { describe, expect, it } from 'vitest';
 
@@ -141,11 +141,11 @@ describe.each([
   });
 });
 
-describe('a Synod node', () => {
+describe('a single-decree Paxos node', () => {
   it('refuses values that are not bytes', () => {
-    const member = new SynodNode({ id: 'a', members });
+    const member = new SingleDecreePaxos({ id: 'a', members });
     const message = throughJson({ from: 'b', to: 'a', type: 'decided', value: Uint8Array.of(1) } as const);
-    expect(() => member.step({ type: 'receive', message })).toThrow('synodMessageCodec');
+    expect(() => member.step({ type: 'receive', message })).toThrow('singleDecreeMessageCodec');
     for (const input of [{ type: 'lern' }, { type: 'saved' }])
       expect(() => member.step(input as never)).toThrow(
         expect.objectContaining({ code: 'INVALID_ARGUMENT' }),

@@ -1,13 +1,13 @@
 /**
  * The Paxos family as pure, deterministic state machines: ballots, flexible quorums, and two protocols based on them:
- * single-decree Synod, and Multi-Paxos behind the `ConsensusEngine` contract of `@synod/core`. Neither uses a clock,
+ * single-decree Paxos, and Multi-Paxos behind the `ConsensusEngine` contract of `@synod/core`. Neither uses a clock,
  * socket, file, promise or random source; the runtime executes their effects.
  *
  * @packageDocumentation
  */
 
 export type { Founders, LeaseBound, StartOptions } from '@synod/core/engine-parts';
-export { ballotOf, formatBallot, isBallot, nextBallot, ordinalOf, roundMax, roundOf } from './ballot.js';
+export { formatBallot, ordinalOf } from './ballot.js';
 export { multiPaxosMessageCodec } from './multi-paxos/codec.js';
 export {
   decodeHardState,
@@ -40,16 +40,20 @@ export { createMultiPaxosEngine, restoreMultiPaxosEngine } from './multi-paxos/m
 export type { MultiPaxosLimits, MultiPaxosOptions } from './multi-paxos/options.js';
 export type { SlotRange } from './multi-paxos/slot-ranges.js';
 export { DisjointQuorumsError, type QuorumRule, QuorumSystem, weightMax } from './quorum-system.js';
-export { decodeSynodRecord, type SynodRecord, synodMessageCodec } from './synod/codec.js';
-export type * from './synod/messages.js';
+export {
+  decodeSingleDecreeRecord,
+  type SingleDecreeRecord,
+  singleDecreeMessageCodec,
+} from './single-decree/codec.js';
+export type * from './single-decree/messages.js';
 export type {
-  SynodEffects,
-  SynodInput,
-  SynodLimits,
-  SynodOptions,
-  SynodOutcome,
-  SynodSave,
-  SynodStart,
-  SynodStatus,
-} from './synod/synod-node.js';
-export { SynodNode } from './synod/synod-node.js';
+  SingleDecreeEffects,
+  SingleDecreeInput,
+  SingleDecreeLimits,
+  SingleDecreeOptions,
+  SingleDecreeOutcome,
+  SingleDecreeSave,
+  SingleDecreeStart,
+  SingleDecreeStatus,
+} from './single-decree/single-decree-paxos.js';
+export { SingleDecreePaxos } from './single-decree/single-decree-paxos.js';

@@ -1,32 +1,28 @@
 /** Events of a transport: plain data for logs and metrics, without timestamps. */
 import type { DisconnectCode, HelloRefusal, Lane, NodeId } from '@synod/core';
 
-/** All reasons for rejecting a connection without evaluating its hello, the first message of the handshake. */
-export const rejectReasons = [
+/** Why a connection was rejected without evaluating its hello, the first message of the handshake. */
+export type RejectReason =
   /** The client's address exceeded the rate `handshakesPerSecondPerAddress`. */
-  'RATE_LIMITED_ADDRESS',
+  | 'RATE_LIMITED_ADDRESS'
   /** All addresses together exceeded the rate `handshakesPerSecond`. */
-  'RATE_LIMITED',
+  | 'RATE_LIMITED'
   /** The connection was the oldest of `pendingHandshakesMax` unauthenticated connections when another one arrived. */
-  'CROWDED_OUT',
+  | 'CROWDED_OUT'
   /** The handshake took longer than `handshakeTimeoutMs`. */
-  'TIMED_OUT',
+  | 'TIMED_OUT'
   /** The TLS handshake failed: no TLS, an old version, or no certificate signed by the cluster's authority. */
-  'TLS_FAILED',
+  | 'TLS_FAILED'
   /** The request was not valid HTTP/1.1, or its headers were too long. */
-  'MALFORMED_HTTP',
+  | 'MALFORMED_HTTP'
   /** The client sent an HTTP request without an upgrade to WebSocket. */
-  'NOT_WEBSOCKET',
+  | 'NOT_WEBSOCKET'
   /** The request came from a web page. */
-  'ORIGIN',
+  | 'ORIGIN'
   /** The client sent more bytes than a handshake needs. */
-  'TOO_MANY_BYTES',
+  | 'TOO_MANY_BYTES'
   /** The client sent a text message, or violated the WebSocket protocol, during the handshake. */
-  'MALFORMED_FRAME',
-] as const;
-
-/** Why a connection was rejected without evaluating a hello. */
-export type RejectReason = (typeof rejectReasons)[number];
+  | 'MALFORMED_FRAME';
 
 /**
  * Why a payload was dropped.

@@ -37,7 +37,7 @@ export {
   typedCalls,
   withSchema,
 } from './calls/typed-calls.js';
-export { type DropReason, type RejectReason, rejectReasons, type TransportEvent } from './events.js';
+export type { DropReason, RejectReason, TransportEvent } from './events.js';
 export type { Pem, TransportTls } from './handshake/transport-tls.js';
 export { TransportListenError } from './listener/listener.js';
 export type { HandshakeRateLimits } from './listener/listener-limits.js';

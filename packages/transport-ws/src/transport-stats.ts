@@ -1,7 +1,7 @@
 /** Counters of a transport. */
 import type { HelloRefusalCode, Lane, NodeId } from '@synod/core';
 import { helloRefusalCodes } from '@synod/core/toolkit';
-import { type DropReason, type RejectReason, rejectReasons } from './events.js';
+import type { DropReason, RejectReason } from './events.js';
 
 /** Counters since the transport was created, and its current state. */
 export interface TransportStats {
@@ -81,9 +81,19 @@ export class TransportCounters {
     request: noDrops(),
     snapshot: noDrops(),
   };
-  readonly refusals = Object.fromEntries(
-    [...helloRefusalCodes, ...rejectReasons].map((reason) => [reason, 0]),
-  ) as Record<RefusalReason, number>;
+  readonly refusals: Record<RefusalReason, number> = {
+    ...(Object.fromEntries(helloRefusalCodes.map((code) => [code, 0])) as Record<HelloRefusalCode, number>),
+    RATE_LIMITED_ADDRESS: 0,
+    RATE_LIMITED: 0,
+    CROWDED_OUT: 0,
+    TIMED_OUT: 0,
+    TLS_FAILED: 0,
+    MALFORMED_HTTP: 0,
+    NOT_WEBSOCKET: 0,
+    ORIGIN: 0,
+    TOO_MANY_BYTES: 0,
+    MALFORMED_FRAME: 0,
+  };
 }
 
 function noDrops(): Record<DropReason, number> {

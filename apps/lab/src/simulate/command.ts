@@ -8,7 +8,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { oneOf, parseCount, parseSeeds } from '../flags.js';
 import { searchBugs } from './bugs/bug-search.js';
 import { bugNamed } from './bugs/planted-bug.js';
-import { exploreCommand } from './exploration/explore-synod.js';
+import { exploreCommand } from './exploration/explore-single-decree.js';
 import { allRuntimeFaults } from './runtime/runtime-simulation.js';
 import { type BatchOptions, bugsFor, runBatch, simulationFor, withPlantedBug } from './seed-runner.js';
 import { engineNames, type Outputs, type RunOptions } from './simulation.js';

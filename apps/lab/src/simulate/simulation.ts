@@ -1,7 +1,7 @@
 /** What the seed runner and the search for planted bugs need from a simulation: of the engine, nodes or applications. */
 import type { EtcdServer, KvStateMachine } from '@synod/etcd-server/internal';
 import type { openNode } from '@synod/node';
-import type { createMultiPaxosEngine, SynodNode } from '@synod/paxos';
+import type { createMultiPaxosEngine, SingleDecreePaxos } from '@synod/paxos';
 import type { createRaftEngine } from '@synod/raft';
 import type { ApplicationRunOptions } from '@synod/simulator/internal/applications';
 import type { openWal } from '@synod/storage-wal/portable';
@@ -39,7 +39,7 @@ export type Outputs = Pick<ApplicationRunOptions, 'log' | 'record'>;
 export interface Parts {
   readonly createRaft?: typeof createRaftEngine;
   readonly createPaxos?: typeof createMultiPaxosEngine;
-  readonly SynodNode?: typeof SynodNode;
+  readonly SingleDecreePaxos?: typeof SingleDecreePaxos;
   readonly createRegisters?: () => RegisterMachine;
   readonly openNode?: typeof openNode;
   readonly EtcdServer?: typeof EtcdServer;

@@ -3,7 +3,8 @@
  * changes; a new release adds another file.
  */
 import { createMembership } from '@synod/core';
-import { ballotOf, type MultiPaxosMessage } from '../../src/index.js';
+import { ballotOf } from '../../src/ballot.js';
+import type { MultiPaxosMessage } from '../../src/index.js';
 
 const address = { from: 'n1', to: 'n2' } as const;
 const ballot = ballotOf(3, 1);

@@ -3,17 +3,17 @@
  * two variables are the only state that Paxos must keep durable (§2.5).
  */
 import type { Term } from '@synod/core';
-import type { SynodVote } from './messages.js';
+import type { SingleDecreeVote } from './messages.js';
 
-/** The acceptor of a Synod node. Its state must be durable before an answer is sent. */
+/** The acceptor of a single-decree Paxos node. Its state must be durable before an answer is sent. */
 export class Acceptor {
   /** Highest ballot promised; 0 for none. It never decreases. */
   promised: Term;
   /** The last vote. */
-  vote: SynodVote | undefined;
+  vote: SingleDecreeVote | undefined;
 
   /** Creates an acceptor, either new or with recovered state. */
-  constructor(promised: Term = 0, vote?: SynodVote) {
+  constructor(promised: Term = 0, vote?: SingleDecreeVote) {
     this.promised = promised;
     this.vote = vote;
   }

@@ -8,13 +8,12 @@ import {
 } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { ballotOf, roundMax } from '../src/ballot.js';
 import {
-  ballotOf,
-  decodeSynodRecord,
-  roundMax,
-  type SynodMessage,
-  SynodNode,
-  synodMessageCodec,
+  decodeSingleDecreeRecord,
+  type SingleDecreeMessage,
+  SingleDecreePaxos,
+  singleDecreeMessageCodec,
 } from '../src/index.js';
 
 const address = { from: 'n1', to: 'n2' };
@@ -28,7 +27,7 @@ const value = fc.uint8Array({ maxLength: 40 });
 const maybe = <Value>(arbitrary: fc.Arbitrary<Value>) => fc.option(arbitrary, { nil: undefined });
 const kind = <Kind extends string>(type: Kind) => fc.constant(type);
 
-const synodMessage: fc.Arbitrary<SynodMessage> = fc
+const singleDecreeMessage: fc.Arbitrary<SingleDecreeMessage> = fc
   .oneof(
     fc.record({ type: kind('prepare'), ballot }),
     fc.record({ type: kind('promise'), ballot, vote: maybe(fc.record({ ballot, value })) }),
@@ -93,15 +92,16 @@ function decoded<Message extends EngineMessage>(
 const membership = createMembership(['n1', 'n2', 'n3']);
 
 describe('encoded messages', () => {
-  it('of a Synod are decoded unchanged', () => comesBack(synodMessageCodec, synodMessage));
+  it('of single-decree Paxos are decoded unchanged', () =>
+    comesBack(singleDecreeMessageCodec, singleDecreeMessage));
 
-  it('that are malicious are rejected or processed by a Synod, which continues to work', () => {
-    const node = new SynodNode({ id: 'n2', membership, seed: 1, valueBytesMax: 20 });
+  it('that are malicious are rejected or processed by a node, which continues to work', () => {
+    const node = new SingleDecreePaxos({ id: 'n2', membership, seed: 1, valueBytesMax: 20 });
     node.step({ type: 'propose', value: Uint8Array.of(1) });
     let heeded = 0;
     fc.assert(
-      fc.property(hostile(synodMessageCodec, synodMessage), (bytes) => {
-        const message = decoded(synodMessageCodec, bytes);
+      fc.property(hostile(singleDecreeMessageCodec, singleDecreeMessage), (bytes) => {
+        const message = decoded(singleDecreeMessageCodec, bytes);
         if (message === undefined) return;
         const copy = node.clone();
         copy.step({ type: 'receive', message });
@@ -109,7 +109,7 @@ describe('encoded messages', () => {
         if (copy.status().promised > node.status().promised) heeded++;
         const { save } = copy.takeEffects() ?? {};
         if (save !== undefined)
-          expect(decodeSynodRecord(save.record).vote?.value.length ?? 0).toBeLessThan(21);
+          expect(decodeSingleDecreeRecord(save.record).vote?.value.length ?? 0).toBeLessThan(21);
       }),
       { numRuns: 3000 },
     );

@@ -1,5 +1,5 @@
 /**
- * Binary encoding of Synod messages and of the durable record of a node. Each message begins with its type number.
+ * Binary encoding of single-decree Paxos messages and of the durable record of a node. Each message begins with its type number.
  * Sender and receiver are known from the connection. A record consists of format version, promised ballot, last vote
  * and decision.
  */
@@ -14,7 +14,7 @@ import {
 } from '@synod/core/engine-parts';
 import { parseObject } from '@synod/core/toolkit';
 import { isBallot } from '../ballot.js';
-import type { SynodMessage, SynodVote } from './messages.js';
+import type { SingleDecreeMessage, SingleDecreeVote } from './messages.js';
 
 /** Wire numbers of the message types. Never reused. */
 const typeNumbers = {
@@ -24,7 +24,7 @@ const typeNumbers = {
   accepted: 4,
   refused: 5,
   decided: 6,
-} as const satisfies Record<SynodMessage['type'], number>;
+} as const satisfies Record<SingleDecreeMessage['type'], number>;
 
 const ballot: FieldFormat<Term> = { ...wire.integer, read: (reader) => checkedBallot(reader.varint()) };
 const value: FieldFormat<Uint8Array> = {
@@ -34,8 +34,8 @@ const value: FieldFormat<Uint8Array> = {
 };
 
 /** The fields of each message. */
-export const messageFormat = createMessageFormat<SynodMessage>(
-  { protocol: 'synod', codec: 'synodMessageCodec' },
+export const messageFormat = createMessageFormat<SingleDecreeMessage>(
+  { protocol: 'single-decree Paxos', codec: 'singleDecreeMessageCodec' },
   typeNumbers,
   {
     prepare: { ballot },
@@ -48,17 +48,17 @@ export const messageFormat = createMessageFormat<SynodMessage>(
 );
 
 /**
- * Encodes and decodes Synod messages. Decoded values are views into the source buffer, so decoding never allocates more
+ * Encodes and decodes single-decree Paxos messages. Decoded values are views into the source buffer, so decoding never allocates more
  * than the message contains.
  *
  * @example
  * ```ts
  * const writer = new ByteWriter();
- * synodMessageCodec.encode({ from: 'a', to: 'b', type: 'prepare', ballot: ballotOf(1, 1) }, writer);
- * const message = synodMessageCodec.decode(new ByteReader(writer.take()), 'a', 'b');
+ * singleDecreeMessageCodec.encode(sent, writer); // a message from the effect `send`
+ * const message = singleDecreeMessageCodec.decode(new ByteReader(writer.take()), sent.from, sent.to);
  * ```
  */
-export const synodMessageCodec: Pick<MessageCodec<SynodMessage>, 'encode' | 'decode'> = {
+export const singleDecreeMessageCodec: Pick<MessageCodec<SingleDecreeMessage>, 'encode' | 'decode'> = {
   encode(message, writer) {
     checkWriter(writer);
     writer.u8(typeNumbers[message.type]);
@@ -70,20 +70,20 @@ export const synodMessageCodec: Pick<MessageCodec<SynodMessage>, 'encode' | 'dec
   },
 };
 
-function checkVote(vote: SynodVote | undefined): void {
+function checkVote(vote: SingleDecreeVote | undefined): void {
   if (vote === undefined) return;
   field.integer(parseObject(vote, 'vote').ballot, 'vote.ballot');
   field.bytes(vote.value, 'vote.value');
 }
 
 /** Writes a vote or its absence. */
-function writeVote(writer: ByteWriter, vote: SynodVote | undefined): void {
+function writeVote(writer: ByteWriter, vote: SingleDecreeVote | undefined): void {
   writer.varint(vote?.ballot ?? 0);
   if (vote !== undefined) writer.bytes(vote.value);
 }
 
 /** Reads a vote written by {@link writeVote}. */
-function readVote(reader: ByteReader): SynodVote | undefined {
+function readVote(reader: ByteReader): SingleDecreeVote | undefined {
   const ballot = reader.varint();
   if (ballot === 0) return undefined;
   return { ballot: checkedBallot(ballot), value: reader.bytes() };
@@ -94,12 +94,12 @@ function checkedBallot(number: number): Term {
   return number;
 }
 
-/** The durable record of a Synod node. */
-export interface SynodRecord {
+/** The durable record of a single-decree Paxos node. */
+export interface SingleDecreeRecord {
   /** Highest ballot promised, including this node's own ballots; 0 for none. */
   readonly promised: Term;
   /** The last vote. */
-  readonly vote: SynodVote | undefined;
+  readonly vote: SingleDecreeVote | undefined;
   /** The chosen value, if this node knows it. */
   readonly decided: Uint8Array | undefined;
 }
@@ -107,7 +107,7 @@ export interface SynodRecord {
 const formatVersion = 1;
 
 /** Encodes a record. */
-export function encodeSynodRecord({ promised, vote, decided }: SynodRecord): Bytes {
+export function encodeSingleDecreeRecord({ promised, vote, decided }: SingleDecreeRecord): Bytes {
   const writer = new ByteWriter(64);
   writer.u8(formatVersion);
   writer.varint(promised);
@@ -118,18 +118,18 @@ export function encodeSynodRecord({ promised, vote, decided }: SynodRecord): Byt
 }
 
 /**
- * Decodes the durable record of a Synod node.
+ * Decodes the durable record of a single-decree Paxos node.
  *
- * @param bytes - The record of a {@link SynodSave}.
+ * @param bytes - The record of a {@link SingleDecreeSave}.
  * @returns The decoded record. Its byte arrays are views into `bytes`.
  * @throws DecodeError when the bytes are not a record of a known version.
  */
-export function decodeSynodRecord(bytes: Uint8Array): SynodRecord {
+export function decodeSingleDecreeRecord(bytes: Uint8Array): SingleDecreeRecord {
   const reader = new ByteReader(bytes);
   const version = reader.u8();
   if (version !== formatVersion) {
     throw new DecodeError(
-      `synod record has format version ${version}: this release reads version ${formatVersion}`,
+      `single-decree Paxos record has format version ${version}: this release reads version ${formatVersion}`,
     );
   }
   const promised = reader.varint();

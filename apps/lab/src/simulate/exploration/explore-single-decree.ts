@@ -6,8 +6,8 @@ import { countFrom } from '../../flags.js';
 import { cpuSeconds } from '../../measuring.js';
 import { bugNamed } from '../bugs/planted-bug.js';
 import { type Exploration, type ExploreOptions, type ExploreProgress, explore } from './search.js';
-import { synodBugs } from './synod-bugs.js';
-import { type SynodBudget, SynodModel } from './synod-model.js';
+import { singleDecreeBugs } from './single-decree-bugs.js';
+import { type SingleDecreeBudget, SingleDecreeModel } from './single-decree-model.js';
 
 /** An exploration and its cost. */
 interface Explored {
@@ -19,7 +19,7 @@ interface Explored {
   readonly cpuSeconds: number;
 }
 
-interface Flags extends Partial<SynodBudget> {
+interface Flags extends Partial<SingleDecreeBudget> {
   readonly explore?: boolean;
   readonly published?: boolean;
   readonly statesMax?: number;
@@ -29,7 +29,7 @@ interface Flags extends Partial<SynodBudget> {
 }
 
 /** Default budget. The exploration takes seconds. */
-export const defaultSynodBudget: SynodBudget = {
+export const defaultSingleDecreeBudget: SingleDecreeBudget = {
   clients: 2,
   servers: 3,
   crashes: 0,
@@ -46,8 +46,8 @@ export const defaultSynodBudget: SynodBudget = {
  * Limits that reproduce the Paxos example of the model checker stateright, which has a published count of 16 668 unique
  * states.
  */
-export const publishedSynodBudget: SynodBudget = {
-  ...defaultSynodBudget,
+export const publishedSingleDecreeBudget: SingleDecreeBudget = {
+  ...defaultSingleDecreeBudget,
   past: false,
   gets: true,
   prunes: false,
@@ -64,12 +64,12 @@ export async function exploreCommand(argv: readonly string[]): Promise<number> {
   const { explore: _, published, bugs, markdown, statesMax, bug, ...given } = readFlags(argv);
   if (bugs === true) return exploreBugs(statesMax, markdown);
   const budget = {
-    ...(published === true ? publishedSynodBudget : defaultSynodBudget),
-    ...(bug === undefined ? {} : bugNamed(bug, synodBugs).budget),
+    ...(published === true ? publishedSingleDecreeBudget : defaultSingleDecreeBudget),
+    ...(bug === undefined ? {} : bugNamed(bug, singleDecreeBugs).budget),
     ...given,
   };
   console.log(`budget: ${describeBudget(budget)}`);
-  const explored = await exploreSynod(bug, budget, { statesMax, onProgress: showProgress });
+  const explored = await exploreSingleDecree(bug, budget, { statesMax, onProgress: showProgress });
   console.log(describeExplored(explored).join('\n'));
   return explored.exploration.counterexample === undefined ? 0 : 1;
 }
@@ -101,8 +101,12 @@ async function exploreBugs(statesMax: number | undefined, file: string | undefin
     '| bug | behaviour | violated rule | steps | unique states | CPU time |\n|---|---|---|---|---|---|';
   console.log(table);
   let missed = 0;
-  for (const { name, about, budget } of synodBugs) {
-    const explored = await exploreSynod(name, { ...defaultSynodBudget, ...budget }, { statesMax });
+  for (const { name, about, budget } of singleDecreeBugs) {
+    const explored = await exploreSingleDecree(
+      name,
+      { ...defaultSingleDecreeBudget, ...budget },
+      { statesMax },
+    );
     const { counterexample, uniqueStates } = explored.exploration;
     if (counterexample === undefined) missed++;
     const rule = counterexample?.property ?? '**not found**';
@@ -115,13 +119,14 @@ async function exploreBugs(statesMax: number | undefined, file: string | undefin
 }
 
 /** Explores the shipped code, or the code with a planted bug, and measures the CPU time. */
-export async function exploreSynod(
+export async function exploreSingleDecree(
   bug: string | undefined,
-  budget: SynodBudget,
+  budget: SingleDecreeBudget,
   options: ExploreOptions = {},
 ): Promise<Explored> {
-  const { SynodNode = paxos.SynodNode } = bug === undefined ? {} : await bugNamed(bug, synodBugs).load();
-  const model = new SynodModel((nodeOptions) => new SynodNode(nodeOptions), budget);
+  const { SingleDecreePaxos = paxos.SingleDecreePaxos } =
+    bug === undefined ? {} : await bugNamed(bug, singleDecreeBugs).load();
+  const model = new SingleDecreeModel((nodeOptions) => new SingleDecreePaxos(nodeOptions), budget);
   const before = process.cpuUsage();
   const exploration = explore(model, options);
   const steps = (exploration.counterexample?.actions ?? []).map((action) => model.describe(action));

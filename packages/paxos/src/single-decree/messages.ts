@@ -1,8 +1,8 @@
-/** The messages of single-decree Synod (Paxos Made Simple §2.2, §2.3). */
+/** The messages of single-decree Paxos (Paxos Made Simple §2.2, §2.3). */
 import type { EngineMessage, Term } from '@synod/core';
 
 /** An acceptor's vote for the value of a ballot. */
-export interface SynodVote {
+export interface SingleDecreeVote {
   /** Ballot of the vote. */
   readonly ballot: Term;
   /** The value voted for. Not copied, so it must not be modified. */
@@ -10,23 +10,23 @@ export interface SynodVote {
 }
 
 /** Phase 1a: asks an acceptor to promise not to vote in any lower ballot, and to report its last vote. */
-export interface SynodPrepare extends EngineMessage {
+export interface SingleDecreePrepare extends EngineMessage {
   readonly type: 'prepare';
   /** The proposer's ballot. */
   readonly ballot: Term;
 }
 
 /** Phase 1b: the promise, with the acceptor's last vote. */
-export interface SynodPromise extends EngineMessage {
+export interface SingleDecreePromise extends EngineMessage {
   readonly type: 'promise';
   /** The promised ballot. */
   readonly ballot: Term;
   /** The acceptor's last vote, in a lower ballot. */
-  readonly vote: SynodVote | undefined;
+  readonly vote: SingleDecreeVote | undefined;
 }
 
 /** Phase 2a: asks an acceptor to vote for a value. */
-export interface SynodAccept extends EngineMessage {
+export interface SingleDecreeAccept extends EngineMessage {
   readonly type: 'accept';
   /** The proposer's ballot. */
   readonly ballot: Term;
@@ -35,14 +35,14 @@ export interface SynodAccept extends EngineMessage {
 }
 
 /** Phase 2b: the vote. */
-export interface SynodAccepted extends EngineMessage {
+export interface SingleDecreeAccepted extends EngineMessage {
   readonly type: 'accepted';
   /** Ballot of the vote. It also identifies the value, because a ballot has only one. */
   readonly ballot: Term;
 }
 
 /** Refuses a request of either phase, because a higher ballot was promised. */
-export interface SynodRefused extends EngineMessage {
+export interface SingleDecreeRefused extends EngineMessage {
   readonly type: 'refused';
   /** The refused ballot. */
   readonly ballot: Term;
@@ -51,17 +51,17 @@ export interface SynodRefused extends EngineMessage {
 }
 
 /** Announces the chosen value. The value never changes, so any node may send this message. */
-export interface SynodDecided extends EngineMessage {
+export interface SingleDecreeDecided extends EngineMessage {
   readonly type: 'decided';
   /** The chosen value. */
   readonly value: Uint8Array;
 }
 
-/** Every message of the single-decree Synod protocol. */
-export type SynodMessage =
-  | SynodPrepare
-  | SynodPromise
-  | SynodAccept
-  | SynodAccepted
-  | SynodRefused
-  | SynodDecided;
+/** Every message of single-decree Paxos. */
+export type SingleDecreeMessage =
+  | SingleDecreePrepare
+  | SingleDecreePromise
+  | SingleDecreeAccept
+  | SingleDecreeAccepted
+  | SingleDecreeRefused
+  | SingleDecreeDecided;

@@ -1,19 +1,24 @@
-/** A simulated cluster of Synod nodes that checks their safety. */
+/** A simulated cluster of single-decree Paxos nodes that checks their safety. */
 import { createMembership, type NodeId } from '@synod/core';
 import {
   type QuorumRule,
-  type SynodEffects,
-  type SynodMessage,
-  SynodNode,
-  type SynodOptions,
-  type SynodSave,
-  synodMessageCodec,
+  type SingleDecreeEffects,
+  type SingleDecreeMessage,
+  type SingleDecreeOptions,
+  SingleDecreePaxos,
+  type SingleDecreeSave,
+  singleDecreeMessageCodec,
 } from '../src/index.js';
 import { SimulatedCluster } from './simulated-cluster.js';
 
-/** A cluster of Synod nodes with random faults. */
-export class SynodCluster {
-  readonly cluster: SimulatedCluster<SynodMessage, SynodSave, SynodEffects, SynodNode>;
+/** A cluster of single-decree Paxos nodes with random faults. */
+export class SingleDecreeCluster {
+  readonly cluster: SimulatedCluster<
+    SingleDecreeMessage,
+    SingleDecreeSave,
+    SingleDecreeEffects,
+    SingleDecreePaxos
+  >;
   readonly ids: readonly NodeId[];
   /** Proposed values. */
   readonly proposed = new Set<number>();
@@ -28,11 +33,11 @@ export class SynodCluster {
     const membership = createMembership(this.ids);
     this.cluster = new SimulatedCluster(seed, {
       ids: this.ids,
-      codec: synodMessageCodec,
+      codec: singleDecreeMessageCodec,
       create: (id, disk) => {
         const recovered = disk.at(-1)?.record;
-        const options: SynodOptions = { id, membership, quorums, seed: `${seed} ${id}` };
-        return new SynodNode(recovered === undefined ? options : { ...options, recovered });
+        const options: SingleDecreeOptions = { id, membership, quorums, seed: `${seed} ${id}` };
+        return new SingleDecreePaxos(recovered === undefined ? options : { ...options, recovered });
       },
       onEffects: (id, effects) => {
         for (const outcome of effects.outcomes) {

@@ -4,7 +4,7 @@
  */
 import type { FingerprintBuilder, NodeId, Random, Term } from '@synod/core';
 import type { QuorumSystem } from '../quorum-system.js';
-import type { SynodVote } from './messages.js';
+import type { SingleDecreeVote } from './messages.js';
 
 /**
  * Phase of a proposer.
@@ -20,12 +20,12 @@ export type ProposerPhase = 'idle' | 'prepare' | 'accept' | 'waiting';
  * Result of handling a promise: `open` until a quorum has promised. After that it is the vote to request in phase 2, or
  * `nothing` if no vote was reported and the proposer has no value.
  */
-export type PhaseOneResult = 'open' | 'nothing' | SynodVote;
+export type PhaseOneResult = 'open' | 'nothing' | SingleDecreeVote;
 
 /** What to do after a tick. */
 export type TickResult = 'nothing' | 'resend' | 'retry';
 
-/** The proposer of a Synod node. */
+/** The proposer of a single-decree Paxos node. */
 export class Proposer {
   phase: ProposerPhase = 'idle';
   /** The current ballot, or the last one. */
@@ -39,7 +39,7 @@ export class Proposer {
    * have been chosen in between.
    */
   learnsAgain = false;
-  #promises = new Map<NodeId, SynodVote | undefined>();
+  #promises = new Map<NodeId, SingleDecreeVote | undefined>();
   #refusals = new Set<NodeId>();
   #preemptions = 0;
   /** Ticks until unanswered requests are repeated, or until the backoff ends. */
@@ -101,7 +101,12 @@ export class Proposer {
   }
 
   /** Handles a promise. Promises of other ballots are ignored. */
-  promised(from: NodeId, ballot: Term, vote: SynodVote | undefined, quorums: QuorumSystem): PhaseOneResult {
+  promised(
+    from: NodeId,
+    ballot: Term,
+    vote: SingleDecreeVote | undefined,
+    quorums: QuorumSystem,
+  ): PhaseOneResult {
     if (this.phase !== 'prepare' || ballot !== this.ballot) return 'open';
     this.#promises.set(from, vote);
     if (!quorums.isPhase1Quorum(this.#promises)) return 'open';
@@ -114,8 +119,8 @@ export class Proposer {
     return { ballot, value };
   }
 
-  #highestVote(): SynodVote | undefined {
-    let highest: SynodVote | undefined;
+  #highestVote(): SingleDecreeVote | undefined {
+    let highest: SingleDecreeVote | undefined;
     for (const vote of this.#promises.values()) {
       if (vote !== undefined && vote.ballot > (highest?.ballot ?? 0)) highest = vote;
     }

@@ -1,7 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { bugNamed } from '../bugs/planted-bug.js';
-import { defaultSynodBudget, describeExplored, exploreSynod, publishedSynodBudget } from './explore-synod.js';
-import { synodBugs } from './synod-bugs.js';
+import {
+  defaultSingleDecreeBudget,
+  describeExplored,
+  exploreSingleDecree,
+  publishedSingleDecreeBudget,
+} from './explore-single-decree.js';
+import { singleDecreeBugs } from './single-decree-bugs.js';
 
 /** The invariant that each bug violates, and the length of the shortest counterexample. */
 const shortest: Readonly<Record<string, readonly [rule: string, steps: number]>> = {
@@ -19,7 +24,7 @@ const shortest: Readonly<Record<string, readonly [rule: string, steps: number]>>
 
 describe('exploration of single-decree Paxos', () => {
   it('completes without a violation in the setting whose state count is published', async () => {
-    const { exploration } = await exploreSynod(undefined, publishedSynodBudget);
+    const { exploration } = await exploreSingleDecree(undefined, publishedSingleDecreeBudget);
     expect(exploration.counterexample).toBeUndefined();
     expect(exploration.complete).toBe(true);
     expect(exploration.unreached).toEqual([]);
@@ -35,25 +40,25 @@ describe('exploration of single-decree Paxos', () => {
   ])(
     'completes %s without a violation',
     async (_, budget) => {
-      const explored = await exploreSynod(undefined, { ...defaultSynodBudget, ...budget });
+      const explored = await exploreSingleDecree(undefined, { ...defaultSingleDecreeBudget, ...budget });
       expect(describeExplored(explored)).toContain('complete: no rule is violated in any state');
       expect(explored.exploration.unreached).toEqual([]);
     },
     120_000,
   );
 
-  it.each(synodBugs.map(({ name }) => name))(
+  it.each(singleDecreeBugs.map(({ name }) => name))(
     'finds the shortest counterexample for %s',
     async (name) => {
-      const budget = { ...defaultSynodBudget, ...bugNamed(name, synodBugs).budget };
-      const explored = await exploreSynod(name, budget, { statesMax: 200_000 });
+      const budget = { ...defaultSingleDecreeBudget, ...bugNamed(name, singleDecreeBugs).budget };
+      const explored = await exploreSingleDecree(name, budget, { statesMax: 200_000 });
       expect([explored.exploration.counterexample?.property, explored.steps.length]).toEqual(shortest[name]);
     },
     60_000,
   );
 
   it('refuses an unknown bug', async () => {
-    await expect(exploreSynod('no-such', defaultSynodBudget)).rejects.toThrow(
+    await expect(exploreSingleDecree('no-such', defaultSingleDecreeBudget)).rejects.toThrow(
       /unknown bug no-such; choose from own-value, /,
     );
   });

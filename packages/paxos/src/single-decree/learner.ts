@@ -4,14 +4,14 @@
  */
 import type { FingerprintBuilder, NodeId, Term } from '@synod/core';
 import type { QuorumSystem } from '../quorum-system.js';
-import type { SynodVote } from './messages.js';
+import type { SingleDecreeVote } from './messages.js';
 
 /**
  * Counts the votes in a ballot that this node's own proposer started. This node is the distinguished learner for that
  * ballot.
  */
 export class Learner {
-  #counted: SynodVote | undefined;
+  #counted: SingleDecreeVote | undefined;
   #votes = new Set<NodeId>();
 
   clone(): Learner {
@@ -26,7 +26,7 @@ export class Learner {
   }
 
   /** Starts to count votes for a ballot and its value. */
-  count(counted: SynodVote): void {
+  count(counted: SingleDecreeVote): void {
     this.#counted = counted;
     this.#votes.clear();
   }

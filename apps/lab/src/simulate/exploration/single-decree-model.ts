@@ -6,27 +6,27 @@
  */
 
 import { createMembership } from '@synod/core';
-import { formatBallot, type SynodMessage } from '@synod/paxos';
+import { formatBallot, type SingleDecreeMessage } from '@synod/paxos';
 import { nodeIds } from '@synod/testing/simulation';
 import { cached } from '../cached.js';
 import type { Model, Property } from './search.js';
 import {
   isSpent,
-  type MakeSynodNode,
+  type MakeNode,
   newServer,
   restarted,
   type ServerOutcome,
   type ServerSetting,
-  type SynodRule,
-  type SynodServer,
+  type SingleDecreeRule,
+  type SingleDecreeServer,
   saved,
   stepped,
   violationOf,
-} from './synod-server.js';
+} from './single-decree-server.js';
 
 /** A message between servers, or between a client and a server. */
 type Envelope =
-  | { readonly type: 'synod'; readonly to: number; readonly message: SynodMessage }
+  | { readonly type: 'paxos'; readonly to: number; readonly message: SingleDecreeMessage }
   | { readonly type: 'put' | 'get'; readonly to: number; readonly client: number }
   | { readonly type: 'putDone'; readonly client: number }
   | { readonly type: 'getDone'; readonly client: number; readonly value: number };
@@ -34,7 +34,7 @@ type Envelope =
 /** Describes a message. */
 function describeEnvelope(envelope: Envelope): string {
   switch (envelope.type) {
-    case 'synod': {
+    case 'paxos': {
       const { from, to, type, ...rest } = envelope.message;
       const parts = Object.entries(rest).map(([name, part]) => `${name} ${describePart(part)}`);
       return `${type} from ${from} to ${to} (${parts.join(', ')})`;
@@ -57,7 +57,7 @@ function describePart(part: unknown): string {
 }
 
 /** Limits of an exploration. */
-export interface SynodBudget {
+export interface SingleDecreeBudget {
   readonly clients: number;
   readonly servers: number;
   /** Maximum number of crashes with restart, over all servers. */
@@ -90,10 +90,10 @@ export interface SynodBudget {
 }
 
 /** State of the cluster: the ids of its server states, client history, remaining budget, and messages in flight. */
-export type SynodState = readonly number[];
+export type SingleDecreeState = readonly number[];
 
 /** A transition between states. */
-export type SynodAction =
+export type SingleDecreeAction =
   | { readonly type: 'deliver' | 'deliverCopy' | 'lose'; readonly envelope: number }
   | { readonly type: 'save'; readonly server: number }
   | { readonly type: 'retry'; readonly server: number }
@@ -129,20 +129,20 @@ interface KnownOutcome {
 }
 
 /** A single-decree Paxos cluster as a model for `explore`. */
-export class SynodModel implements Model<SynodState, SynodAction> {
-  readonly sometimes: readonly Property<SynodState>[];
-  readonly #budget: SynodBudget;
+export class SingleDecreeModel implements Model<SingleDecreeState, SingleDecreeAction> {
+  readonly sometimes: readonly Property<SingleDecreeState>[];
+  readonly #budget: SingleDecreeBudget;
   readonly #setting: ServerSetting;
-  readonly #servers = new Numbered<SynodServer>();
-  readonly #clients = new Numbered<SynodClients>();
+  readonly #servers = new Numbered<SingleDecreeServer>();
+  readonly #clients = new Numbered<SingleDecreeClients>();
   readonly #envelopes = new Numbered<Envelope>();
   /** By server state and input. The number of an envelope stands for its delivery. */
   readonly #outcomes = new Map<number, Map<string | number, KnownOutcome>>();
-  readonly #violations = new Map<string, SynodRule | undefined>();
-  readonly #linearizable = new Map<SynodClients, boolean>();
+  readonly #violations = new Map<string, SingleDecreeRule | undefined>();
+  readonly #linearizable = new Map<SingleDecreeClients, boolean>();
   readonly #messagesFrom: number;
 
-  constructor(create: MakeSynodNode, budget: SynodBudget) {
+  constructor(create: MakeNode, budget: SingleDecreeBudget) {
     this.#budget = budget;
     const membership = createMembership(nodeIds(budget.servers));
     this.#setting = { create, membership, savesAtOnce: budget.saves === 'atOnce' };
@@ -161,7 +161,7 @@ export class SynodModel implements Model<SynodState, SynodAction> {
     return { nodes: this.#servers.size, messages: this.#envelopes.size };
   }
 
-  get initial(): SynodState {
+  get initial(): SingleDecreeState {
     const { clients, servers } = this.#budget;
     const state = nodeIds(servers).map((id) => this.#serverNumber(newServer(this.#setting, id)));
     state.push(this.#clients.number(newClients(clients)));
@@ -172,8 +172,8 @@ export class SynodModel implements Model<SynodState, SynodAction> {
     return withMessages(state, this.#messagesFrom, puts);
   }
 
-  actions(state: SynodState): SynodAction[] {
-    const actions: SynodAction[] = [];
+  actions(state: SingleDecreeState): SingleDecreeAction[] {
+    const actions: SingleDecreeAction[] = [];
     let previous = -1;
     for (let at = this.#messagesFrom; at < state.length; at++) {
       const envelope = state[at] ?? 0;
@@ -195,12 +195,12 @@ export class SynodModel implements Model<SynodState, SynodAction> {
     return actions;
   }
 
-  next(state: SynodState, action: SynodAction): SynodState | undefined {
+  next(state: SingleDecreeState, action: SingleDecreeAction): SingleDecreeState | undefined {
     const next = this.#after(state, action);
     return next === undefined || !this.#budget.prunes ? next : this.#pruned(next);
   }
 
-  #after(state: SynodState, action: SynodAction): SynodState | undefined {
+  #after(state: SingleDecreeState, action: SingleDecreeAction): SingleDecreeState | undefined {
     switch (action.type) {
       case 'lose':
         return this.#spent(this.#without(state, action.envelope), 'losses');
@@ -224,11 +224,11 @@ export class SynodModel implements Model<SynodState, SynodAction> {
     }
   }
 
-  words(state: SynodState): SynodState {
+  words(state: SingleDecreeState): SingleDecreeState {
     return state;
   }
 
-  violationOf(state: SynodState): string | undefined {
+  violationOf(state: SingleDecreeState): string | undefined {
     const { servers, clients, past } = this.#budget;
     const numbers = state.slice(0, servers);
     const serversOf = () => numbers.map((number) => this.#servers.value(number));
@@ -238,7 +238,7 @@ export class SynodModel implements Model<SynodState, SynodAction> {
   }
 
   /** Describes an action. */
-  describe(action: SynodAction): string {
+  describe(action: SingleDecreeAction): string {
     if ('server' in action) {
       const name = `n${action.server + 1}`;
       if (action.type === 'save') return `the oldest pending write of ${name} becomes durable`;
@@ -253,7 +253,11 @@ export class SynodModel implements Model<SynodState, SynodAction> {
     return `${describeEnvelope(this.#envelopes.value(action.envelope))} ${verb}`;
   }
 
-  #delivered(before: SynodState, rest: SynodState, number: number): SynodState | undefined {
+  #delivered(
+    before: SingleDecreeState,
+    rest: SingleDecreeState,
+    number: number,
+  ): SingleDecreeState | undefined {
     const envelope = this.#envelopes.value(number);
     switch (envelope.type) {
       case 'putDone': {
@@ -282,7 +286,7 @@ export class SynodModel implements Model<SynodState, SynodAction> {
           stepped(this.#setting, server, input, client),
         );
       }
-      case 'synod': {
+      case 'paxos': {
         const after = this.#changed(rest, envelope.to, number, (server) =>
           stepped(this.#setting, server, { type: 'receive', message: envelope.message }),
         );
@@ -294,11 +298,11 @@ export class SynodModel implements Model<SynodState, SynodAction> {
 
   /** Returns the state after one server has changed. */
   #changed(
-    state: SynodState,
+    state: SingleDecreeState,
     place: number,
     input: string | number,
-    work: (server: SynodServer) => ServerOutcome,
-  ): SynodState {
+    work: (server: SingleDecreeServer) => ServerOutcome,
+  ): SingleDecreeState {
     const number = state[place] ?? 0;
     const outcomes = cached(this.#outcomes, number, () => new Map<string | number, KnownOutcome>());
     const outcome = cached(outcomes, input, () => this.#known(work(this.#servers.value(number))));
@@ -314,7 +318,7 @@ export class SynodModel implements Model<SynodState, SynodAction> {
   #known({ server, sent }: ServerOutcome): KnownOutcome {
     const numbers = sent.map((message) => {
       const to = nodeIds(this.#budget.servers).indexOf(message.to);
-      return this.#envelopes.number({ type: 'synod', to, message });
+      return this.#envelopes.number({ type: 'paxos', to, message });
     });
     const { client, learned } = server;
     if (client === undefined || learned === undefined)
@@ -323,46 +327,50 @@ export class SynodModel implements Model<SynodState, SynodAction> {
     return { server: this.#serverNumber({ ...server, client: undefined }), sent: numbers };
   }
 
-  #pruned(state: SynodState): SynodState {
+  #pruned(state: SingleDecreeState): SingleDecreeState {
     return state.filter((number, place) => {
       if (place < this.#messagesFrom) return true;
       const envelope = this.#envelopes.value(number);
-      if (envelope.type !== 'synod') return true;
+      if (envelope.type !== 'paxos') return true;
       return !isSpent(this.#server(state, envelope.to), envelope.message);
     });
   }
 
-  #withClients(state: SynodState, clients: SynodClients, sent: readonly number[]): SynodState {
+  #withClients(
+    state: SingleDecreeState,
+    clients: SingleDecreeClients,
+    sent: readonly number[],
+  ): SingleDecreeState {
     const next = [...state];
     next[this.#budget.servers] = this.#clients.number(clients);
     return withMessages(next, this.#messagesFrom, sent);
   }
 
-  #without(state: SynodState, envelope: number): SynodState {
+  #without(state: SingleDecreeState, envelope: number): SingleDecreeState {
     const rest = state.slice(0, -1);
     for (let at = state.indexOf(envelope, this.#messagesFrom); at < rest.length; at++)
       rest[at] = state[at + 1] ?? 0;
     return rest;
   }
 
-  #left(state: SynodState, what: (typeof spendable)[number]): number {
+  #left(state: SingleDecreeState, what: (typeof spendable)[number]): number {
     return state[this.#budget.servers + 1 + spendable.indexOf(what)] ?? 0;
   }
 
-  #spent(state: SynodState, what: (typeof spendable)[number]): SynodState {
+  #spent(state: SingleDecreeState, what: (typeof spendable)[number]): SingleDecreeState {
     const place = this.#budget.servers + 1 + spendable.indexOf(what);
     return state.map((word, at) => (at === place ? word - 1 : word));
   }
 
-  #server(state: SynodState, place: number): SynodServer {
+  #server(state: SingleDecreeState, place: number): SingleDecreeServer {
     return this.#servers.value(state[place] ?? 0);
   }
 
-  #clientsOf(state: SynodState): SynodClients {
+  #clientsOf(state: SingleDecreeState): SingleDecreeClients {
     return this.#clients.value(state[this.#budget.servers] ?? 0);
   }
 
-  #serverNumber(server: SynodServer): number {
+  #serverNumber(server: SingleDecreeServer): number {
     const { node, disk, saves, client, learned, votes, promised, issued, current, violation } = server;
     const now = [
       node.id,
@@ -378,12 +386,12 @@ export class SynodModel implements Model<SynodState, SynodAction> {
 }
 
 /** Omits the sequence numbers of saves, because they only increase and would make equal states differ. */
-function saveKey({ record }: SynodServer['saves'][number]): string {
+function saveKey({ record }: SingleDecreeServer['saves'][number]): string {
   return record.join();
 }
 
 /** Adds messages to a state. The messages in flight are sorted in ascending order. */
-function withMessages(state: SynodState, from: number, sent: readonly number[]): SynodState {
+function withMessages(state: SingleDecreeState, from: number, sent: readonly number[]): SingleDecreeState {
   if (sent.length === 0) return state;
   const next = [...state];
   for (const message of sent) {
@@ -398,7 +406,7 @@ function withMessages(state: SynodState, from: number, sent: readonly number[]):
  * State of one client. Each client writes its own value with a `put`, waits for the response, and then sends a `get`. The
  * responses must be linearizable for a register.
  */
-export interface SynodClient {
+export interface SingleDecreeClient {
   readonly phase: 'putting' | 'getting' | 'done';
   /** For each other client: the number of its operations that had completed when this client's get began. */
   readonly before: readonly number[];
@@ -407,20 +415,20 @@ export interface SynodClient {
 }
 
 /** State of all clients. */
-export type SynodClients = readonly SynodClient[];
+export type SingleDecreeClients = readonly SingleDecreeClient[];
 
 /** Returns the initial state, in which all puts are in flight. */
-function newClients(count: number): SynodClients {
+function newClients(count: number): SingleDecreeClients {
   return Array.from({ length: count }, () => ({ phase: 'putting', before: [], got: undefined }));
 }
 
 /** Returns the number of completed operations of a client. */
-function ended({ phase }: SynodClient): number {
+function ended({ phase }: SingleDecreeClient): number {
   return ['putting', 'getting', 'done'].indexOf(phase);
 }
 
 /** Completes the put of a client and starts its get. Returns `undefined` for a duplicate response. */
-function putAnswered(clients: SynodClients, index: number): SynodClients | undefined {
+function putAnswered(clients: SingleDecreeClients, index: number): SingleDecreeClients | undefined {
   if (clients[index]?.phase !== 'putting') return undefined;
   const before = clients.map((client, other) => (other === index ? 0 : ended(client)));
   return clients.map((client, other) =>
@@ -429,7 +437,11 @@ function putAnswered(clients: SynodClients, index: number): SynodClients | undef
 }
 
 /** Completes the get of a client. */
-function getAnswered(clients: SynodClients, index: number, value: number): SynodClients | undefined {
+function getAnswered(
+  clients: SingleDecreeClients,
+  index: number,
+  value: number,
+): SingleDecreeClients | undefined {
   const asking = clients[index];
   if (asking?.phase !== 'getting') return undefined;
   return clients.map((client, other) =>
@@ -438,7 +450,7 @@ function getAnswered(clients: SynodClients, index: number, value: number): Synod
 }
 
 /** Whether the history is linearizable. A put without a response may or may not have taken effect. */
-function isLinearizable(clients: SynodClients): boolean {
+function isLinearizable(clients: SingleDecreeClients): boolean {
   const explained = (done: readonly number[], value: number | undefined): boolean => {
     if (clients.every((client, index) => (done[index] ?? 0) >= ended(client))) return true;
     return clients.some((client, index) => {

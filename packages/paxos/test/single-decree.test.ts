@@ -1,48 +1,49 @@
 import { createMembership, isSynodError } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ballotOf, decodeSynodRecord, nextBallot, type QuorumRule, SynodNode } from '../src/index.js';
-import { SynodCluster } from './synod-cluster.js';
+import { ballotOf, nextBallot } from '../src/ballot.js';
+import { decodeSingleDecreeRecord, type QuorumRule, SingleDecreePaxos } from '../src/index.js';
+import { SingleDecreeCluster } from './single-decree-cluster.js';
 
 const membership = createMembership(['n1', 'n2', 'n3']);
-const makeNode = () => new SynodNode({ id: 'n2', membership, seed: 1 });
+const makeNode = () => new SingleDecreePaxos({ id: 'n2', membership, seed: 1 });
 
-describe('a Synod', () => {
+describe('single-decree Paxos', () => {
   it('chooses a proposed value in two round trips, and all nodes learn it', () => {
-    const { cluster, decisions, ...synod } = new SynodCluster(1, 3);
+    const { cluster, decisions, ...paxos } = new SingleDecreeCluster(1, 3);
     cluster.run('n1', (node) => node.step({ type: 'propose', value: Uint8Array.of(7) }));
     cluster.settle();
     expect(decisions).toEqual([7, 7, 7]);
     // With each of the two other nodes: prepare, promise, accept, vote, decision.
     expect(cluster.sent).toBe(10);
-    expect(synod.ids.map((id) => cluster.node(id).status().decided)).toEqual(
-      synod.ids.map(() => Uint8Array.of(7)),
+    expect(paxos.ids.map((id) => cluster.node(id).status().decided)).toEqual(
+      paxos.ids.map(() => Uint8Array.of(7)),
     );
   });
 
   it('keeps its decision when all nodes restart, and reports it to later proposers', () => {
-    const synod = new SynodCluster(2, 3);
-    synod.propose('n1', 7);
-    synod.cluster.settle();
-    for (const id of synod.ids) synod.cluster.crash(id);
-    synod.propose('n3', 8);
-    synod.cluster.settle();
-    expect(new Set(synod.decisions)).toEqual(new Set([7]));
-    expect(synod.decisions).toHaveLength(4);
+    const paxos = new SingleDecreeCluster(2, 3);
+    paxos.propose('n1', 7);
+    paxos.cluster.settle();
+    for (const id of paxos.ids) paxos.cluster.crash(id);
+    paxos.propose('n3', 8);
+    paxos.cluster.settle();
+    expect(new Set(paxos.decisions)).toEqual(new Set([7]));
+    expect(paxos.decisions).toHaveLength(4);
   });
 
   it('tells a learner that no value is chosen, without choosing one', () => {
-    const synod = new SynodCluster(3, 3);
-    synod.learn('n2');
-    synod.cluster.settle();
-    expect(synod.unchosen).toBe(1);
-    synod.propose('n3', 5);
-    synod.cluster.settle();
-    expect(new Set(synod.decisions)).toEqual(new Set([5]));
+    const paxos = new SingleDecreeCluster(3, 3);
+    paxos.learn('n2');
+    paxos.cluster.settle();
+    expect(paxos.unchosen).toBe(1);
+    paxos.propose('n3', 5);
+    paxos.cluster.settle();
+    expect(new Set(paxos.decisions)).toEqual(new Set([5]));
   });
 
   it('requests new promises when a learner asks again, because a decision may be newer than the previous promises', () => {
-    const node = new SynodNode({ id: 'n1', membership, seed: 1 });
+    const node = new SingleDecreePaxos({ id: 'n1', membership, seed: 1 });
     node.step({ type: 'learn' });
     node.takeEffects();
     node.step({ type: 'saved', sequence: 1 });
@@ -81,8 +82,8 @@ describe('a Synod', () => {
     (_, nodes, quorums) => {
       fc.assert(
         fc.property(fc.nat(), fc.nat(60), fc.nat(60), fc.nat(20), (seed, loss, duplicates, crash) => {
-          const synod = new SynodCluster(seed, nodes, quorums);
-          const { cluster, ids } = synod;
+          const paxos = new SingleDecreeCluster(seed, nodes, quorums);
+          const { cluster, ids } = paxos;
           const faultRates = {
             loss: loss / 100,
             duplicates: duplicates / 100,
@@ -92,15 +93,15 @@ describe('a Synod', () => {
           let value = 0;
           for (let step = 0; step < 300; step++) {
             const id = ids[cluster.random.integer(0, ids.length)] ?? '';
-            if (cluster.random.chance(0.03)) synod.propose(id, ++value);
-            else if (cluster.random.chance(0.02)) synod.learn(id);
+            if (cluster.random.chance(0.03)) paxos.propose(id, ++value);
+            else if (cluster.random.chance(0.02)) paxos.learn(id);
             else cluster.runStep(faultRates);
-            synod.check();
+            paxos.check();
           }
-          for (const id of ids) synod.propose(id, ++value);
+          for (const id of ids) paxos.propose(id, ++value);
           cluster.runWithoutFaults(400);
-          synod.check();
-          for (const id of ids) expect(cluster.node(id).status().decided?.[0]).toBe(synod.decisions[0]);
+          paxos.check();
+          for (const id of ids) expect(cluster.node(id).status().decided?.[0]).toBe(paxos.decisions[0]);
         }),
         { numRuns: 150 },
       );
@@ -111,14 +112,14 @@ describe('a Synod', () => {
   it('agrees in 2,000 runs in which saves fail and the hosts carry on', () => {
     let decided = 0;
     for (let seed = 1; seed <= 2000; seed++) {
-      const synod = new SynodCluster(seed, 3);
-      const { cluster, ids } = synod;
+      const paxos = new SingleDecreeCluster(seed, 3);
+      const { cluster, ids } = paxos;
       for (let step = 1; step <= 200; step++) {
-        if (cluster.random.chance(0.05)) synod.propose(ids[step % 3] ?? '', step);
+        if (cluster.random.chance(0.05)) paxos.propose(ids[step % 3] ?? '', step);
         else cluster.runStep({ loss: 0.2, duplicates: 0.1, crash: 0.03, failedSave: 0.25 });
       }
-      synod.check();
-      if (synod.decisions.length > 0) decided++;
+      paxos.check();
+      if (paxos.decisions.length > 0) decided++;
     }
     expect(decided).toBeGreaterThan(500);
   });
@@ -138,7 +139,7 @@ describe('a Synod', () => {
     const issued = new Set<number>();
     let recovered: Uint8Array | undefined;
     for (let restart = 0; restart < 20; restart++) {
-      const node = new SynodNode({
+      const node = new SingleDecreePaxos({
         id: 'n2',
         membership,
         seed: 1,
@@ -172,7 +173,7 @@ describe('a Synod', () => {
     expect(effects?.send).toEqual([]);
     node.step({ type: 'saved', sequence: 1 });
     expect(node.takeEffects()?.send.map(({ type }) => type)).toEqual(['promise', 'accepted']);
-    expect(decodeSynodRecord(effects?.save?.record ?? new Uint8Array(0))).toEqual({
+    expect(decodeSingleDecreeRecord(effects?.save?.record ?? new Uint8Array(0))).toEqual({
       promised: ballot,
       vote: { ballot, value: Uint8Array.of(3) },
       decided: undefined,
@@ -210,7 +211,13 @@ describe('a Synod', () => {
 
   it('backs off longer and at random each time it is preempted, up to the configured limit', () => {
     const waits = (seed: number) => {
-      const node = new SynodNode({ id: 'n2', membership, seed, backOffTicks: 2, backOffTicksMax: 16 });
+      const node = new SingleDecreePaxos({
+        id: 'n2',
+        membership,
+        seed,
+        backOffTicks: 2,
+        backOffTicksMax: 16,
+      });
       node.step({ type: 'propose', value: Uint8Array.of(1) });
       return Array.from({ length: 30 }, () => {
         const { ballot } = node.status();
@@ -232,7 +239,7 @@ describe('a Synod', () => {
   });
 
   it('rejects ballots of other senders, values that are too large, and messages from non-members', () => {
-    const node = new SynodNode({ id: 'n2', membership, seed: 1, valueBytesMax: 4 });
+    const node = new SingleDecreePaxos({ id: 'n2', membership, seed: 1, valueBytesMax: 4 });
     const before = node.fingerprint();
     const ballot = ballotOf(1, 3);
     const large = new Uint8Array(5);
@@ -273,11 +280,15 @@ describe('a Synod', () => {
         return isSynodError(error) ? error.code : error;
       }
     };
-    expect(codeOf(() => new SynodNode({ id: 'x', membership, seed: 1 }))).toBe('INVALID_ARGUMENT');
+    expect(codeOf(() => new SingleDecreePaxos({ id: 'x', membership, seed: 1 }))).toBe('INVALID_ARGUMENT');
     const quorums = { type: 'sizes', phase1: 1, phase2: 2 } as const;
-    expect(codeOf(() => new SynodNode({ id: 'n1', membership, seed: 1, quorums }))).toBe('DISJOINT_QUORUMS');
+    expect(codeOf(() => new SingleDecreePaxos({ id: 'n1', membership, seed: 1, quorums }))).toBe(
+      'DISJOINT_QUORUMS',
+    );
     const recovered = Uint8Array.of(9, 9, 9);
-    expect(codeOf(() => new SynodNode({ id: 'n1', membership, seed: 1, recovered }))).toBe('DECODE_FAILED');
+    expect(codeOf(() => new SingleDecreePaxos({ id: 'n1', membership, seed: 1, recovered }))).toBe(
+      'DECODE_FAILED',
+    );
     const node = makeNode();
     expect(codeOf(() => node.step({ type: 'saved', sequence: 1 }))).toBe('INVARIANT_VIOLATION');
   });

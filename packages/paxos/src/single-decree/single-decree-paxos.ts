@@ -1,5 +1,5 @@
 /**
- * One node of a single-decree Synod, which combines a proposer, an acceptor and a learner. The nodes choose exactly one
+ * One node of single-decree Paxos, which combines a proposer, an acceptor and a learner. The nodes choose exactly one
  * value (Lamport, Paxos Made Simple, 2001, §2).
  *
  * A node's acceptor answers the local proposer directly. These answers do not use the network, but like all answers
@@ -32,13 +32,19 @@ import {
 import { isPlausibleBallot, nextBallot, ordinalOf } from '../ballot.js';
 import { type QuorumRule, QuorumSystem } from '../quorum-system.js';
 import { Acceptor } from './acceptor.js';
-import { decodeSynodRecord, encodeSynodRecord, messageFormat } from './codec.js';
+import { decodeSingleDecreeRecord, encodeSingleDecreeRecord, messageFormat } from './codec.js';
 import { Learner } from './learner.js';
-import type { SynodAccept, SynodMessage, SynodPrepare, SynodPromise, SynodRefused } from './messages.js';
+import type {
+  SingleDecreeAccept,
+  SingleDecreeMessage,
+  SingleDecreePrepare,
+  SingleDecreePromise,
+  SingleDecreeRefused,
+} from './messages.js';
 import { Proposer } from './proposer.js';
 
-/** An input of a Synod node. */
-export type SynodInput =
+/** An input of a single-decree Paxos node. */
+export type SingleDecreeInput =
   /** Propose a value. If this node has already proposed one, the first is kept. */
   | { readonly type: 'propose'; readonly value: Uint8Array }
   /**
@@ -49,9 +55,9 @@ export type SynodInput =
   /**
    * A message arrived. The transport has authenticated its sender as `message.from`, and it is addressed to this node.
    */
-  | { readonly type: 'receive'; readonly message: SynodMessage }
+  | { readonly type: 'receive'; readonly message: SingleDecreeMessage }
   /**
-   * A {@link SynodSave} is durable. Take the effects afterwards. A repetition is ignored. Never pass this input for a
+   * A {@link SingleDecreeSave} is durable. Take the effects afterwards. A repetition is ignored. Never pass this input for a
    * save that failed.
    */
   | { readonly type: 'saved'; readonly sequence: number }
@@ -63,10 +69,17 @@ export type SynodInput =
    */
   | { readonly type: 'retry' };
 
-const inputTypes: readonly SynodInput['type'][] = ['receive', 'saved', 'tick', 'propose', 'learn', 'retry'];
+const inputTypes: readonly SingleDecreeInput['type'][] = [
+  'receive',
+  'saved',
+  'tick',
+  'propose',
+  'learn',
+  'retry',
+];
 
 /** A write that must become durable. It replaces the previous record. */
-export interface SynodSave {
+export interface SingleDecreeSave {
   /** Sequence number: 1, 2, 3 and so on since the node was started. */
   readonly sequence: number;
   /** The complete record of the node. */
@@ -74,7 +87,7 @@ export interface SynodSave {
 }
 
 /** The outcome of `propose` or `learn`. */
-export type SynodOutcome =
+export type SingleDecreeOutcome =
   /** This value is chosen and will never change. Reported once, and again for each later `propose` or `learn`. */
   | { readonly type: 'decided'; readonly value: Bytes }
   /** No value was chosen at the time of the latest `learn`. One may have been chosen since. */
@@ -84,17 +97,17 @@ export type SynodOutcome =
  * The effects since they were last taken. They may be executed in any order. The node holds back promises, votes and
  * its next save until it gets the input `saved` for the save before, so after a failed save it stalls and stays safe.
  */
-export interface SynodEffects {
+export interface SingleDecreeEffects {
   /** The write to make durable. When it is, pass its `sequence` to the node as the input `saved`. */
-  readonly save: SynodSave | undefined;
+  readonly save: SingleDecreeSave | undefined;
   /** Messages to send. They do not depend on `save`. */
-  readonly send: readonly SynodMessage[];
+  readonly send: readonly SingleDecreeMessage[];
   /** Outcomes of this node's `propose` and `learn` inputs. */
-  readonly outcomes: readonly SynodOutcome[];
+  readonly outcomes: readonly SingleDecreeOutcome[];
 }
 
-/** Status of a Synod node. */
-export interface SynodStatus {
+/** Status of a single-decree Paxos node. */
+export interface SingleDecreeStatus {
   /** Phase of the proposer. */
   readonly phase: 'idle' | 'prepare' | 'accept' | 'waiting';
   /** Current or last ballot of the proposer; 0 before the first. */
@@ -105,8 +118,8 @@ export interface SynodStatus {
   readonly decided: Bytes | undefined;
 }
 
-/** Limits of a Synod node. All have defaults. */
-export interface SynodLimits {
+/** Limits of a single-decree Paxos node. All have defaults. */
+export interface SingleDecreeLimits {
   /** Ticks after which an unanswered request is retransmitted, at least 1. Default 4. */
   readonly resendTicks?: number;
   /**
@@ -123,11 +136,11 @@ export interface SynodLimits {
   readonly valueBytesMax?: number;
 }
 
-/** Options of a Synod node: its id, members, recovered state and limits. */
-export type SynodOptions = Founders & SynodStart & SynodLimits;
+/** Options of a single-decree Paxos node: its id, members, recovered state and limits. */
+export type SingleDecreeOptions = Founders & SingleDecreeStart & SingleDecreeLimits;
 
-/** Which node a Synod node is, and what it starts from. Voters are acceptors; every member may propose and learn. */
-export interface SynodStart {
+/** The id of a single-decree Paxos node, and what it starts from. Voters are acceptors; every member may propose and learn. */
+export interface SingleDecreeStart {
   /** Id of this node. It must be a member. */
   readonly id: NodeId;
   /** The quorum rule, the same on every node. Default: majorities in both phases. */
@@ -139,14 +152,14 @@ export interface SynodStart {
 }
 
 /** Validated limits with all defaults applied. */
-type SynodSettings = Required<SynodLimits>;
+type SingleDecreeSettings = Required<SingleDecreeLimits>;
 
 /**
  * Validates options and applies defaults.
  *
  * @throws InvalidArgumentError naming the first option that is out of range.
  */
-function resolveOptions(options: SynodOptions): SynodSettings {
+function resolveOptions(options: SingleDecreeOptions): SingleDecreeSettings {
   parseKnown(options, 'options', [
     ...['id', 'members', 'membership', 'quorums', 'recovered', 'seed'],
     ...['resendTicks', 'backOffTicks', 'backOffTicksMax', 'valueBytesMax'],
@@ -167,7 +180,7 @@ function resolveOptions(options: SynodOptions): SynodSettings {
 }
 
 /** A message that depends on the acceptor's durable state. */
-type DependentMessage = Exclude<SynodMessage, { readonly type: 'accept' | 'decided' }>;
+type DependentMessage = Exclude<SingleDecreeMessage, { readonly type: 'accept' | 'decided' }>;
 
 /** A message that waits until the save with this sequence number is durable. It may be addressed to this node. */
 interface HeldMessage {
@@ -182,11 +195,11 @@ interface Parts {
 }
 
 /**
- * A node of a single-decree Synod, as a pure, deterministic state machine.
+ * A node of single-decree Paxos, as a pure, deterministic state machine.
  *
- * @example A Synod with one node, without a runtime.
+ * @example A cluster with one node, without a runtime.
  * ```ts
- * const node = new SynodNode({ id: 'a', members: ['a'] });
+ * const node = new SingleDecreePaxos({ id: 'a', members: ['a'] });
  * node.step({ type: 'propose', value: Uint8Array.of(7) });
  * for (let effects = node.takeEffects(); effects !== undefined; effects = node.takeEffects()) {
  *   // ... make effects.save durable here, and only then:
@@ -195,11 +208,11 @@ interface Parts {
  * node.status().decided; // Uint8Array [7]
  * ```
  */
-export class SynodNode {
+export class SingleDecreePaxos {
   /** Id of this node. */
   readonly id: NodeId;
-  readonly #options: SynodOptions;
-  readonly #settings: SynodSettings;
+  readonly #options: SingleDecreeOptions;
+  readonly #settings: SingleDecreeSettings;
   readonly #quorums: QuorumSystem;
   readonly #ordinals: ReadonlyMap<NodeId, Member['ordinal']>;
   #parts: Parts;
@@ -210,15 +223,15 @@ export class SynodNode {
   #sequence = 0;
   #savedThrough = 0;
   #held: HeldMessage[] = [];
-  #send: SynodMessage[] = [];
-  #outcomes: SynodOutcome[] = [];
+  #send: SingleDecreeMessage[] = [];
+  #outcomes: SingleDecreeOutcome[] = [];
 
   /**
    * @throws InvalidArgumentError when an option is out of range or the node is not a member.
    * @throws {@link DisjointQuorumsError} when quorums of the two phases can be disjoint.
-   * @throws DecodeError when the recovered bytes are not a Synod record.
+   * @throws DecodeError when the recovered bytes are not a single-decree Paxos record.
    */
-  constructor(options: SynodOptions) {
+  constructor(options: SingleDecreeOptions) {
     this.#settings = resolveOptions(options);
     this.id = options.id;
     this.#options = options;
@@ -231,7 +244,9 @@ export class SynodNode {
       );
     }
     const record =
-      options.recovered === undefined ? undefined : decodeSynodRecord(parseRecovered(options.recovered));
+      options.recovered === undefined
+        ? undefined
+        : decodeSingleDecreeRecord(parseRecovered(options.recovered));
     this.#parts = {
       acceptor: new Acceptor(record?.promised, record?.vote),
       proposer: new Proposer(this.#settings, new Random(options.seed ?? options.id)),
@@ -248,7 +263,7 @@ export class SynodNode {
    * `valueBytesMax`. The state is unchanged.
    * @throws InvariantViolation when the caller violated the contract: the node must stop.
    */
-  step(input: SynodInput): void {
+  step(input: SingleDecreeInput): void {
     parseChoice(parseObject(input, 'input').type, 'type', inputTypes);
     switch (input.type) {
       case 'propose':
@@ -270,7 +285,7 @@ export class SynodNode {
   }
 
   /** Removes and returns all pending effects, or `undefined` if there are none. */
-  takeEffects(): SynodEffects | undefined {
+  takeEffects(): SingleDecreeEffects | undefined {
     const save = this.#takeSave();
     if (save === undefined && this.#send.length + this.#outcomes.length === 0) return undefined;
     const effects = { save, send: this.#send, outcomes: this.#outcomes };
@@ -280,7 +295,7 @@ export class SynodNode {
   }
 
   /** Returns the status of this node. */
-  status(): SynodStatus {
+  status(): SingleDecreeStatus {
     const { proposer, acceptor } = this.#parts;
     return {
       phase: proposer.phase,
@@ -291,8 +306,8 @@ export class SynodNode {
   }
 
   /** Returns an independent copy, including pending effects. */
-  clone(): SynodNode {
-    const copy = new SynodNode(this.#options);
+  clone(): SingleDecreePaxos {
+    const copy = new SingleDecreePaxos(this.#options);
     const { acceptor, proposer, learner } = this.#parts;
     copy.#parts = { acceptor: acceptor.clone(), proposer: proposer.clone(), learner: learner.clone() };
     copy.#decided = this.#decided;
@@ -388,7 +403,7 @@ export class SynodNode {
     if (!isHeld) this.#held.push({ sequence, message });
   }
 
-  #receive(message: SynodMessage): void {
+  #receive(message: SingleDecreeMessage): void {
     messageFormat.check(message);
     invariant(
       message.to === this.id,
@@ -422,7 +437,7 @@ export class SynodNode {
    * Whether a message is valid: the sender is a member, requests use the sender's own ballots, and values are not too
    * long. Invalid messages are dropped.
    */
-  #isValidMessage(message: SynodMessage): boolean {
+  #isValidMessage(message: SingleDecreeMessage): boolean {
     const ordinal = this.#ordinals.get(message.from);
     if (ordinal === undefined) return false;
     const { valueBytesMax } = this.#settings;
@@ -438,7 +453,7 @@ export class SynodNode {
     return isPlausibleBallot(ballot) && ballot < message.ballot && value.length <= valueBytesMax;
   }
 
-  #receivePrepare({ from, ballot }: SynodPrepare): void {
+  #receivePrepare({ from, ballot }: SingleDecreePrepare): void {
     const { acceptor } = this.#parts;
     const before = acceptor.promised;
     if (!acceptor.prepare(ballot)) return this.#refuse(from, ballot);
@@ -447,7 +462,7 @@ export class SynodNode {
     this.#sendWhenSaved({ from: this.id, to: from, type: 'promise', ballot, vote: acceptor.vote });
   }
 
-  #receiveAccept({ from, ballot, value }: SynodAccept): void {
+  #receiveAccept({ from, ballot, value }: SingleDecreeAccept): void {
     const { acceptor } = this.#parts;
     const before = acceptor.vote;
     if (!acceptor.accept(ballot, value)) return this.#refuse(from, ballot);
@@ -457,7 +472,7 @@ export class SynodNode {
   }
 
   #refuse(to: NodeId, ballot: Term): void {
-    const message: SynodRefused = {
+    const message: SingleDecreeRefused = {
       from: this.id,
       to,
       type: 'refused',
@@ -467,7 +482,7 @@ export class SynodNode {
     this.#sendWhenSaved(message);
   }
 
-  #receivePromise({ from, ballot, vote }: SynodPromise): void {
+  #receivePromise({ from, ballot, vote }: SingleDecreePromise): void {
     const { proposer } = this.#parts;
     const result = proposer.promised(from, ballot, vote, this.#quorums);
     if (result === 'open') return;
@@ -542,13 +557,13 @@ export class SynodNode {
     else if (proposer.proposed !== undefined) this.#sendAccepts(proposer.proposed);
   }
 
-  #takeSave(): SynodSave | undefined {
+  #takeSave(): SingleDecreeSave | undefined {
     if (!this.#isDirty || this.#sequence > this.#savedThrough) return undefined;
     this.#isDirty = false;
     const { promised, vote } = this.#parts.acceptor;
     return {
       sequence: ++this.#sequence,
-      record: encodeSynodRecord({ promised, vote, decided: this.#decided }),
+      record: encodeSingleDecreeRecord({ promised, vote, decided: this.#decided }),
     };
   }
 }

@@ -6,17 +6,17 @@
  */
 import type { Membership } from '@synod/core';
 import {
-  decodeSynodRecord,
+  decodeSingleDecreeRecord,
   ordinalOf,
-  type SynodInput,
-  type SynodMessage,
-  type SynodNode,
-  type SynodOptions,
-  type SynodSave,
+  type SingleDecreeInput,
+  type SingleDecreeMessage,
+  type SingleDecreeOptions,
+  type SingleDecreePaxos,
+  type SingleDecreeSave,
 } from '@synod/paxos';
 
 /** Creates a node, with or without a planted bug. */
-export type MakeSynodNode = (options: SynodOptions) => SynodNode;
+export type MakeNode = (options: SingleDecreeOptions) => SingleDecreePaxos;
 
 /** A past vote: its ballot, and the client whose value was voted for. */
 export interface PastVote {
@@ -34,12 +34,12 @@ export type ServerViolation =
   | 'durable before sent';
 
 /** Immutable state of one server. */
-export interface SynodServer {
-  readonly node: SynodNode;
+export interface SingleDecreeServer {
+  readonly node: SingleDecreePaxos;
   /** The durable record. */
   readonly disk: Uint8Array | undefined;
   /** Saves in progress, oldest first. */
-  readonly saves: readonly SynodSave[];
+  readonly saves: readonly SingleDecreeSave[];
   /** The client that is waiting for this server to answer its put. Cleared by a restart. */
   readonly client: number | undefined;
   /** The client whose value is known to be chosen. */
@@ -57,19 +57,19 @@ export interface SynodServer {
 
 /** Settings of the servers. */
 export interface ServerSetting {
-  readonly create: MakeSynodNode;
+  readonly create: MakeNode;
   readonly membership: Membership;
   readonly savesAtOnce: boolean;
 }
 
 /** Result of an input to a server. */
 export interface ServerOutcome {
-  readonly server: SynodServer;
-  readonly sent: readonly SynodMessage[];
+  readonly server: SingleDecreeServer;
+  readonly sent: readonly SingleDecreeMessage[];
 }
 
 /** Returns a server that was never started before. */
-export function newServer({ create, membership }: ServerSetting, id: string): SynodServer {
+export function newServer({ create, membership }: ServerSetting, id: string): SingleDecreeServer {
   return {
     node: create({ id, membership, seed: 0 }),
     disk: undefined,
@@ -87,8 +87,8 @@ export function newServer({ create, membership }: ServerSetting, id: string): Sy
 /** Returns the state of a server after it has processed an input. */
 export function stepped(
   setting: ServerSetting,
-  server: SynodServer,
-  input: SynodInput,
+  server: SingleDecreeServer,
+  input: SingleDecreeInput,
   client = server.client,
 ): ServerOutcome {
   const work = new ServerWork(setting, { ...server, client, node: server.node.clone() });
@@ -97,7 +97,7 @@ export function stepped(
 }
 
 /** Returns the state of a server after its oldest save became durable. */
-export function saved(setting: ServerSetting, server: SynodServer): ServerOutcome {
+export function saved(setting: ServerSetting, server: SingleDecreeServer): ServerOutcome {
   const work = new ServerWork(setting, { ...server, node: server.node.clone() });
   work.finishSave();
   return work;
@@ -107,7 +107,11 @@ export function saved(setting: ServerSetting, server: SynodServer): ServerOutcom
  * Returns the state of a server after a crash and restart. Of the pending saves, only the first `savesKept` survive.
  * Clients with pending requests get no response.
  */
-export function restarted(setting: ServerSetting, server: SynodServer, savesKept: number): ServerOutcome {
+export function restarted(
+  setting: ServerSetting,
+  server: SingleDecreeServer,
+  savesKept: number,
+): ServerOutcome {
   const { create, membership } = setting;
   const work = new ServerWork(setting, server);
   for (const save of server.saves.slice(0, savesKept)) work.keep(save.record);
@@ -125,9 +129,9 @@ export function restarted(setting: ServerSetting, server: SynodServer, savesKept
  * Whether a message can no longer affect a server in any future state. This holds for responses to an earlier ballot.
  * Once the server has durably stored the decision, this also holds for all messages except requests.
  */
-export function isSpent({ node, disk }: SynodServer, message: SynodMessage): boolean {
+export function isSpent({ node, disk }: SingleDecreeServer, message: SingleDecreeMessage): boolean {
   if (message.type === 'prepare' || message.type === 'accept') return false;
-  const record = disk === undefined ? undefined : decodeSynodRecord(disk);
+  const record = disk === undefined ? undefined : decodeSingleDecreeRecord(disk);
   if (record?.decided !== undefined) return true;
   if (message.type === 'decided') return false;
   const { phase, ballot } = node.status();
@@ -141,15 +145,15 @@ type Writable<Value> = { -readonly [Key in keyof Value]: Value[Key] };
 /** Executes the effects of one input. */
 class ServerWork implements ServerOutcome {
   readonly #setting: ServerSetting;
-  readonly server: Writable<SynodServer>;
-  readonly sent: SynodMessage[] = [];
+  readonly server: Writable<SingleDecreeServer>;
+  readonly sent: SingleDecreeMessage[] = [];
 
-  constructor(setting: ServerSetting, server: SynodServer) {
+  constructor(setting: ServerSetting, server: SingleDecreeServer) {
     this.#setting = setting;
     this.server = { ...server };
   }
 
-  step(input: SynodInput): void {
+  step(input: SingleDecreeInput): void {
     const { server } = this;
     server.node.step(input);
     const effects = server.node.takeEffects();
@@ -172,7 +176,7 @@ class ServerWork implements ServerOutcome {
   /** Stores a durable record on the disk. */
   keep(record: Uint8Array): void {
     const server = this.server;
-    const { promised, vote } = decodeSynodRecord(record);
+    const { promised, vote } = decodeSingleDecreeRecord(record);
     if (promised < server.promised) this.#reportViolation('promises never decrease');
     if (vote !== undefined) {
       const past = { ballot: vote.ballot, value: vote.value[0] ?? 0 };
@@ -186,16 +190,16 @@ class ServerWork implements ServerOutcome {
     server.disk = record;
   }
 
-  #send(messages: readonly SynodMessage[]): void {
+  #send(messages: readonly SingleDecreeMessage[]): void {
     for (const message of messages) {
       this.#checkSent(message);
       this.sent.push(message);
     }
   }
 
-  #checkSent(message: SynodMessage): void {
+  #checkSent(message: SingleDecreeMessage): void {
     const server = this.server;
-    const disk = server.disk === undefined ? undefined : decodeSynodRecord(server.disk);
+    const disk = server.disk === undefined ? undefined : decodeSingleDecreeRecord(server.disk);
     if (message.type === 'prepare') this.#noteIssued(message.ballot);
     if (message.type === 'promise' || message.type === 'accepted' || message.type === 'prepare') {
       if ((disk?.promised ?? 0) < message.ballot) this.#reportViolation('durable before sent');
@@ -220,7 +224,7 @@ class ServerWork implements ServerOutcome {
 }
 
 /** Name of an invariant. */
-export type SynodRule =
+export type SingleDecreeRule =
   | ServerViolation
   | 'agreement'
   | 'one value per ballot'
@@ -229,7 +233,10 @@ export type SynodRule =
   | 'chosen value was proposed';
 
 /** Returns the first violated invariant. */
-export function violationOf(servers: readonly SynodServer[], clients: number): SynodRule | undefined {
+export function violationOf(
+  servers: readonly SingleDecreeServer[],
+  clients: number,
+): SingleDecreeRule | undefined {
   const own = servers.find(({ violation }) => violation !== undefined)?.violation;
   if (own !== undefined) return own;
   const votes = servers.flatMap((server) => server.votes);
@@ -252,7 +259,7 @@ export function violationOf(servers: readonly SynodServer[], clients: number): S
  * The specification's SafeAt: each lower ballot has a quorum in which every server either voted for this value or can
  * no longer vote in that ballot.
  */
-function isSafe(servers: readonly SynodServer[], { ballot, value }: PastVote): boolean {
+function isSafe(servers: readonly SingleDecreeServer[], { ballot, value }: PastVote): boolean {
   const below = servers.flatMap(({ issued }) => issued).filter((issued) => issued < ballot);
   return below.every((earlier) =>
     isMajority(servers, ({ votes, promised }) => {
@@ -263,6 +270,9 @@ function isSafe(servers: readonly SynodServer[], { ballot, value }: PastVote): b
 }
 
 /** Counts by itself, so that the invariants do not depend on the quorums that the explored nodes use. */
-function isMajority(servers: readonly SynodServer[], has: (server: SynodServer) => boolean): boolean {
+function isMajority(
+  servers: readonly SingleDecreeServer[],
+  has: (server: SingleDecreeServer) => boolean,
+): boolean {
   return 2 * servers.filter(has).length > servers.length;
 }
