@@ -11,8 +11,8 @@ type Message = ReturnType<typeof codec.decode>;
 type Snapshot = { meta: SnapshotMeta; total: number };
 
 const id = process.argv[2] ?? 'n1';
-const members = ['n1', 'n2', 'n3'];
-const peers = members.map((member, at) => ({ id: member, address: `ws://127.0.0.1:${7421 + at}` }));
+const peers = { n1: 'ws://127.0.0.1:7421', n2: 'ws://127.0.0.1:7422', n3: 'ws://127.0.0.1:7423' };
+const members = Object.keys(peers);
 const transport = createWebSocketTransport({ id, peers });
 
 const log = new DurableState(load<RecoveredState>('log'));

@@ -78,10 +78,10 @@ describe('the peer port of a running node', () => {
       onPayload: () => {},
     };
     const foreignNode = createWebSocketTransport({
-      clusterId: 'another cluster',
+      cluster: 'another cluster',
       id: 'a0', // smaller than the victim's id, so that it dials
       listen: { port: 0 },
-      peers: [{ id: victim.id, address: victim.peerUrl }],
+      peers: { [victim.id]: victim.peerUrl },
       random: new Random(1),
     });
     await foreignNode.start(handler, '0123456789abcdef0123456789abcdef');

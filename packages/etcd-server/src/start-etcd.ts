@@ -132,7 +132,7 @@ class Cluster implements Etcd {
   readonly Port: typeof ClientPort;
   readonly founders: readonly NamedMember[];
   readonly network = new MemoryNetwork({
-    clusterId: randomBytes(8).toString('hex'),
+    cluster: randomBytes(8).toString('hex'),
     defer: deferInTests,
     laneBytesMax: Number.POSITIVE_INFINITY,
   });

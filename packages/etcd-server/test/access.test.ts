@@ -72,7 +72,7 @@ async function open(program: 'node' | 'library') {
   });
   onTestFinished(() => host.close());
   await host.port?.listen();
-  const network = new MemoryNetwork({ clusterId: 'test', defer: setImmediate });
+  const network = new MemoryNetwork({ cluster: 'test', defer: setImmediate });
   await host.open({ platform: memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32))) });
   await host.publish('n1', []);
   const [endpoint = ''] = host.port?.urls ?? [];

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { StoreHost } from '../src/host/store-host.js';
 
 it('refuses a write that was admitted before the store was frozen, until it is thawed', async () => {
-  const network = new MemoryNetwork({ clusterId: 'test', defer: setImmediate });
+  const network = new MemoryNetwork({ cluster: 'test', defer: setImmediate });
   const platform = memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32)));
   const { node, machine, server } = await new StoreHost({
     id: 'n1',

@@ -120,7 +120,7 @@ export class ClusterNode<Result> {
     const { clock, storage, transport } = platform;
     const { lifecycle, driver, incarnations, progress, calls } = loop.parts;
     this.id = id;
-    this.cluster = platform.transport.clusterId ?? '';
+    this.cluster = platform.transport.cluster ?? '';
     this.engine = settings.engine;
     this.settings = settings;
     this.timing = timing;

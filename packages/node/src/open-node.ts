@@ -203,8 +203,8 @@ async function findFounders<Result>(
   const founding = options.founders ?? recorded ?? options.wantedVoters ?? saved?.founders ?? [id];
   if (join === undefined) return { founders: founding, hasJoined: true };
   // The recovery refuses the storage of another node or cluster. Such a node must not be added first.
-  const { clusterId } = platform.transport;
-  if (identity !== undefined && (identity.id !== id || (identity.clusterId ?? clusterId) !== clusterId))
+  const { cluster } = platform.transport;
+  if (identity !== undefined && (identity.id !== id || (identity.cluster ?? cluster) !== cluster))
     return { founders: identity.founders, hasJoined: true };
   // A single server cannot join with its data. If it simply started, it would acknowledge writes as a second cluster.
   const isSingle = listOf(recorded ?? []) === id && (saved?.members.length ?? 1) === 1;

@@ -36,7 +36,7 @@ async function start(directory: string, options: Partial<NodeOptions<unknown>> =
 /** Creates the directory of n1, one of three nodes. Its log has commands that add their own index. */
 async function survivor(engine: EngineKind, indexes: readonly number[]): Promise<string> {
   const storage = await openWalDirectory(at('n1'));
-  await storage.incarnations.admit({ id: 'n1', founders: ['n1', 'n2', 'n3'], clusterId: 'c' });
+  await storage.incarnations.admit({ id: 'n1', founders: ['n1', 'n2', 'n3'], cluster: 'c' });
   const entries = indexes.map((index): Entry => ({ index, term: 1025, kind: 'command', data: add(index) }));
   await storage.save({
     receipt: { sequence: 1 },

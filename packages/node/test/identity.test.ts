@@ -66,18 +66,18 @@ describe.each(engineNames)('a storage written by %s', (engine) => {
     await expect(nodes.start('n1', options)).rejects.toThrow(/create a new state machine/);
   });
 
-  it('cannot be opened with another node id, cluster id or engine', async () => {
+  it('cannot be opened with another node id, cluster name or engine', async () => {
     const nodes = new Nodes(engine);
     const storage = new MemoryNodeStorage('7'.repeat(32));
     nodes.storages.set('n1', storage);
-    const inCluster = (clusterId: string, id = 'n1') => ({
-      transport: Object.assign(new MemoryNetwork().transport(id), { clusterId }),
+    const inCluster = (cluster: string, id = 'n1') => ({
+      transport: Object.assign(new MemoryNetwork().transport(id), { cluster }),
       founders: ['n1'],
     });
     const member = await nodes.start('n1', inCluster('orders'));
     await nodes.eventually(() => member.node.propose(add(1)));
     await stop([member]);
-    await expect(nodes.start('n1', inCluster('stock'))).rejects.toMatchObject({ option: 'clusterId' });
+    await expect(nodes.start('n1', inCluster('stock'))).rejects.toMatchObject({ option: 'cluster' });
     nodes.storages.set('n2', storage);
     await expect(nodes.start('n2', inCluster('orders', 'n2'))).rejects.toMatchObject({ option: 'id' });
     const other = new Nodes(engine === 'raft' ? 'paxos' : 'raft');

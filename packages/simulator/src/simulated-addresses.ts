@@ -50,7 +50,7 @@ export class SimulatedAddresses {
         disk.members = members;
       },
       updatePeers: (peers) => {
-        listener.peers = new Map(peers.map((peer) => [peer.id, peer.address]));
+        listener.peers = new Map(Object.entries(peers));
         this.#network.review(id);
       },
       askToJoin: (to, request) => this.#ask(listener, to, request),

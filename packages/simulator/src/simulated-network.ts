@@ -43,7 +43,7 @@ const silenceMs = 1500;
 
 /** The transport of one process. It is the local end of all that process's connections. */
 class End implements Transport {
-  readonly clusterId = 'simulation';
+  readonly cluster = 'simulation';
   readonly local: NodeId;
   readonly machine: Machine;
   readonly connections = new Map<NodeId, Connection>();

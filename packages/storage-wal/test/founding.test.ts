@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { WalStorage } from '../src/index.js';
 import { entryOf, newDrive, openOn, rejectionOf, writeOf } from './test-storage.js';
 
-const node: NodeIdentity = { id: 'n1', founders: ['n1', 'n2', 'n3'], clusterId: 'orders' };
+const node: NodeIdentity = { id: 'n1', founders: ['n1', 'n2', 'n3'], cluster: 'orders' };
 const identity = { engine: 'raft', promisedMs: 500, settings: 'limit=5' } as const;
 
 /** The steps of a host at the first start of a node, in order. */

@@ -8,10 +8,7 @@
  * ```ts
  * import { createWebSocketTransport, typedCalls } from '@synod/transport-ws';
  *
- * const peers = [
- *   { id: 'n1', address: 'ws://127.0.0.1:7001' },
- *   { id: 'n2', address: 'ws://127.0.0.1:7002' },
- * ];
+ * const peers = { n1: 'ws://127.0.0.1:7001', n2: 'ws://127.0.0.1:7002' };
  * const transport = createWebSocketTransport({ id: 'n1', peers });
  * const call = typedCalls(transport, { greet: (name: string) => `Hello, ${name}` });
  * await transport.start({ onMessage: (from, payload) => console.log(from, payload) });

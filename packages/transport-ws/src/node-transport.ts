@@ -17,11 +17,8 @@ import { SocketTransport } from './websocket-transport.js';
  *
  * @example
  * ```ts
- * const transport = createWebSocketTransport({
- *   id: 'n1',
- *   listen: { port: 7001 },
- *   peers: [{ id: 'n2', address: 'ws://127.0.0.1:7002' }],
- * });
+ * const peers = { n1: 'ws://127.0.0.1:7001', n2: 'ws://127.0.0.1:7002' };
+ * const transport = createWebSocketTransport({ id: 'n1', peers });
  * await transport.start({ onMessage: (from, payload) => console.log(from, payload) });
  * ```
  */

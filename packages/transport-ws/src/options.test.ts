@@ -6,10 +6,10 @@ import { createWebSocketTransport, type WebSocketTransportOptions } from './inde
 import { defaultTransportLimits, parseOptions } from './options.js';
 
 const good: WebSocketTransportOptions = {
-  clusterId: 'c',
+  cluster: 'c',
   id: 'a',
   listen: { port: 0 },
-  peers: [],
+  peers: {},
   random: new Random(1),
 };
 
@@ -28,8 +28,8 @@ describe('options', () => {
   });
 
   const wrong: readonly [string, Partial<WebSocketTransportOptions>][] = [
-    ['clusterId', { clusterId: '' }],
-    ['clusterId', { clusterId: 'ö'.repeat(65) }],
+    ['cluster', { cluster: '' }],
+    ['cluster', { cluster: 'ö'.repeat(65) }],
     ['id', { id: 'two words' }],
     ['listen.port', { listen: { port: 65536 } }],
     ['listen.port', { listen: { port: Number.NaN } }],
@@ -46,21 +46,12 @@ describe('options', () => {
     ['limits.socketBytesMax', { limits: { socketBytesMax: 0 } }],
     ['limits.pendingHandshakesMax', { limits: { pendingHandshakesMax: 0 } }],
     ['limits.handshakeTimeoutMs', { limits: { handshakeTimeoutMs: 0.5 } }],
-    [
-      'peer',
-      {
-        peers: [
-          { id: 'b', address: 'ws://h:1' },
-          { id: 'b', address: 'ws://h:2' },
-        ],
-      },
-    ],
-    ['peer', { peers: [{ id: 'b c', address: 'ws://h:1' }] }],
-    ['address of peer b', { peers: [{ id: 'b', address: 'h:1' }] }],
-    ['address of peer b', { peers: [{ id: 'b', address: 'http://h:1' }] }],
-    ['address of peer b', { peers: [{ id: 'b', address: 'ws://h:1/path?query' }] }],
-    ['address of peer b', { peers: [{ id: 'b', address: 'ws://user@h:1' }] }],
-    ['address of peer b', { peers: [{ id: 'b', address: '' }] }],
+    ['peer', { peers: { 'b c': 'ws://h:1' } }],
+    ['address of peer b', { peers: { b: 'h:1' } }],
+    ['address of peer b', { peers: { b: 'http://h:1' } }],
+    ['address of peer b', { peers: { b: 'ws://h:1/path?query' } }],
+    ['address of peer b', { peers: { b: 'ws://user@h:1' } }],
+    ['address of peer b', { peers: { b: '' } }],
   ];
   for (const [subject, options] of wrong) {
     it(`are rejected if invalid: ${inspect(options, { depth: 2, breakLength: Infinity }).slice(0, 100)}`, () => {
@@ -76,7 +67,7 @@ describe('options', () => {
   });
 
   it('may list the node itself as a peer', () => {
-    const transport = createWebSocketTransport({ ...good, peers: [{ id: 'a', address: 'ws://[::1]:7001' }] });
+    const transport = createWebSocketTransport({ ...good, peers: { a: 'ws://[::1]:7001' } });
     expect(transport.stats().peers).toEqual([]);
   });
 });

@@ -1,15 +1,9 @@
 /** Options of a transport, their defaults and their validation. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { type Clock, encodeUtf8, InvalidArgumentError, type NodeId, type Peers, Random } from '@synod/core';
 import {
-  type Clock,
-  encodeUtf8,
-  InvalidArgumentError,
-  type NodeId,
-  type PeerAddress,
-  Random,
-} from '@synod/core';
-import {
+  checkPeers,
   describeValue,
   parseArray,
   parseFunction,
@@ -21,7 +15,7 @@ import {
 } from '@synod/core/toolkit';
 import { Callbacks, type CallHandler, guardClock, platformClock } from './callbacks.js';
 import type { TransportEvent } from './events.js';
-import { clusterIdBytesMax, handshakeFrameBytesMax } from './handshake/handshake-frames.js';
+import { clusterBytesMax, handshakeFrameBytesMax } from './handshake/handshake-frames.js';
 import type { TransportTls } from './handshake/transport-tls.js';
 import { defaultHandshakeRateLimits, type HandshakeRateLimits } from './listener/listener-limits.js';
 
@@ -146,7 +140,7 @@ export type HttpHandler = (
 /** Options of {@link createWebSocketTransport}. */
 export interface WebSocketTransportOptions {
   /** Name of the cluster, 1 to 128 bytes of UTF-8. Nodes of other clusters are refused. Default `synod`. */
-  readonly clusterId?: string;
+  readonly cluster?: string;
   /** This node. */
   readonly id: NodeId;
   /**
@@ -155,11 +149,12 @@ export interface WebSocketTransportOptions {
    */
   readonly listen?: ListenOptions | SharedServerOptions;
   /**
-   * The other nodes, each with an address of the form `ws://host:port` or `ws://host:port/path`. Only listed nodes may
-   * connect. This node itself may be listed, so that all nodes can have the same list. With `tls`, all addresses begin with `wss://`. Without it,
+   * The address of each node by its id, such as `{ n1: 'ws://10.0.0.1:7000', n2: 'ws://10.0.0.2:7000/path' }`. Only listed
+   * nodes may connect. Give all nodes the same record: a node's own entry is the default of `listen`, and may be missing
+   * if `listen` is set. With `tls`, all addresses begin with `wss://`. Without it,
    * `wss://` reaches a proxy or server whose certificate Node.js trusts for the host name.
    */
-  readonly peers: readonly PeerAddress[];
+  readonly peers: Peers;
   /**
    * The cluster's shared secret. Both ends of a connection prove that they hold the secret before either admits the
    * other. The secret itself is never sent. 16 to 1024 bytes of UTF-8. Use 32 random bytes in base64, because without
@@ -199,7 +194,7 @@ export interface WebSocketTransportOptions {
 
 /** Validated options with all defaults filled in. */
 export interface TransportSettings
-  extends Required<Pick<WebSocketTransportOptions, 'clusterId' | 'id' | 'random' | 'clock' | 'heartbeatMs'>> {
+  extends Required<Pick<WebSocketTransportOptions, 'cluster' | 'id' | 'random' | 'clock' | 'heartbeatMs'>> {
   readonly listen: ListenSettings;
   readonly limits: TransportLimits;
   readonly reconnect: Required<ReconnectOptions>;
@@ -215,7 +210,7 @@ export interface TransportSettings
 
 /** Names of the options that a transport has on any sockets. */
 export const portableOptionNames = [
-  'clusterId',
+  'cluster',
   'id',
   'peers',
   'random',
@@ -234,14 +229,14 @@ const bytesMax = 2 ** 30;
  */
 export function parseOptions(options: WebSocketTransportOptions): TransportSettings {
   parseKnown(options, 'options', [...portableOptionNames, 'listen', 'token', 'tls', 'onRequest', 'pacing']);
-  const { clusterId = 'synod', clock, listen, reconnect = {}, limits = {} } = options;
+  const { cluster = 'synod', clock, listen, reconnect = {}, limits = {} } = options;
   const callbacks = new Callbacks(options.onEvent);
   parseKnown(reconnect, 'reconnect', ['baseMs', 'capMs']);
   const baseMs = parseInteger(reconnect.baseMs ?? 50, 'reconnect.baseMs', 1, timerDelayMsMax);
   const capMs = reconnect.capMs ?? Math.max(2000, baseMs);
   const random = options.random ?? new Random(crypto.getRandomValues(new Uint32Array(1))[0] ?? 0);
   return {
-    clusterId: parseClusterId(clusterId),
+    cluster: parseCluster(cluster),
     id: parseNodeId(options.id, 'id'),
     listen: parseListen(listen === undefined ? listenAtOwnAddress(options) : listen),
     random: parseFunctions(random, 'random', ['fork', 'float']),
@@ -261,28 +256,22 @@ export function parseOptions(options: WebSocketTransportOptions): TransportSetti
 }
 
 /**
- * Checks a list of peers.
+ * Checks the ids and addresses of peers.
  *
  * @param self - This node, which is left out of the result; `undefined` keeps all.
  * @param requiresTls - Whether the addresses must begin with `wss://`.
  * @returns Addresses by node id.
- * @throws InvalidArgumentError when a node is listed twice or an address is invalid.
+ * @throws InvalidArgumentError when an id or an address is invalid.
  */
 export function parsePeers(
-  peers: readonly PeerAddress[],
+  peers: Peers,
   self: NodeId | undefined,
   requiresTls: boolean,
 ): Map<NodeId, string> {
-  if (!Array.isArray(peers))
-    throw new InvalidArgumentError(
-      `peers is ${describeValue(peers)}: it must be an array, such as [{ id: 'a', address: 'ws://127.0.0.1:7401' }]`,
-    );
+  checkPeers(peers);
   const addresses = new Map<NodeId, string>();
-  for (const peer of peers as readonly PeerAddress[]) {
-    const id = parseNodeId(parseKnown(peer, 'a peer', ['id', 'address']).id, 'peer id');
-    if (addresses.has(id)) throw new InvalidArgumentError(`peer ${id} is listed twice: list each node once`);
-    addresses.set(id, parseAddress(id, peer.address, requiresTls));
-  }
+  for (const [id, address] of Object.entries(peers))
+    addresses.set(id, parseAddress(id, address, requiresTls));
   if (self !== undefined) addresses.delete(self);
   return addresses;
 }
@@ -354,11 +343,11 @@ function parsePath(path: string): string {
   );
 }
 
-function parseClusterId(clusterId: string): string {
-  const bytes = typeof clusterId === 'string' ? encodeUtf8(clusterId).length : 0;
-  if (bytes >= 1 && bytes <= clusterIdBytesMax) return clusterId;
+function parseCluster(cluster: string): string {
+  const bytes = typeof cluster === 'string' ? encodeUtf8(cluster).length : 0;
+  if (bytes >= 1 && bytes <= clusterBytesMax) return cluster;
   throw new InvalidArgumentError(
-    `clusterId is ${describeValue(clusterId)}: it must be a string of 1 to ${clusterIdBytesMax} bytes`,
+    `cluster is ${describeValue(cluster)}: it must be a string of 1 to ${clusterBytesMax} bytes`,
   );
 }
 

@@ -2,7 +2,7 @@
  * Public interface of a WebSocket transport: the general transport contract, plus calls, back-pressure and
  * graceful shutdown.
  */
-import type { Incarnation, Lane, NodeId, PeerAddress, Transport } from '@synod/core';
+import type { Incarnation, Lane, NodeId, Peers, Transport } from '@synod/core';
 import type { CallHandler, TransportCallbacks } from './callbacks.js';
 import type { CallOptions } from './calls/outgoing-calls.js';
 import type { TransportTls } from './handshake/transport-tls.js';
@@ -115,13 +115,13 @@ export interface WebSocketTransport extends Transport {
    */
   handle(method: string, handler: CallHandler): () => void;
   /**
-   * Replaces the list of peers. Connections to removed peers are closed. If the address of a peer changed and this node
+   * Replaces the peers. Connections to removed peers are closed. If the address of a peer changed and this node
    * is the one that connects, it reconnects. All other connections stay.
    *
-   * @param peers - All peers from now on. This node itself is ignored.
-   * @throws InvalidArgumentError when a node is listed twice or an address is invalid. Nothing is changed then.
+   * @param peers - All peers from now on, as in the option `peers`. This node's own entry does not change where it listens.
+   * @throws InvalidArgumentError when an id or an address is invalid. Nothing is changed then.
    */
-  updatePeers(peers: readonly PeerAddress[]): void;
+  updatePeers(peers: Peers): void;
   /**
    * Waits until a lane has room. Use it after `send` returned `false`, or before sending much data.
    *

@@ -11,8 +11,8 @@ import {
   InvalidArgumentError,
   type Lane,
   type NodeId,
-  type PeerAddress,
   type PeerHello,
+  type Peers,
   SynodError,
   type TransportHandler,
 } from '@synod/core';
@@ -78,7 +78,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   #closing: Promise<CloseReport> | undefined;
   #allClosed: Deferred<void> | undefined;
 
-  constructor(settings: TransportSettings, peers: readonly PeerAddress[], platform: Platform) {
+  constructor(settings: TransportSettings, peers: Peers, platform: Platform) {
     this.#settings = settings;
     this.#platform = platform;
     const { clock, limits } = settings;
@@ -96,8 +96,8 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     return this.#settings.id;
   }
 
-  get clusterId(): string {
-    return this.#settings.clusterId;
+  get cluster(): string {
+    return this.#settings.cluster;
   }
 
   get address(): ListenAddress | undefined {
@@ -184,7 +184,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     };
   }
 
-  updatePeers(peers: readonly PeerAddress[]): void {
+  updatePeers(peers: Peers): void {
     const addresses = parsePeers(peers, this.local, this.#platform.tls !== undefined);
     for (const link of [...this.#links.values()]) {
       if (addresses.has(link.peer)) continue;
@@ -370,7 +370,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     const role = link === undefined ? 'listener' : 'dialer';
     const handshake = new Handshake({
       role,
-      clusterId: this.#settings.clusterId,
+      cluster: this.#settings.cluster,
       id: this.local,
       incarnation: this.#running?.incarnation ?? '',
       settings: {

@@ -1,6 +1,7 @@
 /** Invalid arguments of callers without TypeScript: they cause a typed error at once and do not affect connections. */
 import { runInNewContext } from 'node:vm';
 import { isSynodError, Random } from '@synod/core';
+import { describeValue } from '@synod/core/toolkit';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createWebSocketTransport, type WebSocketTransport } from '../src/index.js';
 import { bytesOf, closeNodes, startNode, startPair } from './test-node.js';
@@ -41,14 +42,14 @@ async function thrownBy(owner: object, name: string, args: readonly unknown[]): 
 
 describe('every function of a transport', () => {
   const right: Readonly<
-    Record<keyof Omit<WebSocketTransport, 'local' | 'address' | 'clusterId' | 'payloadBytesMax'>, unknown[]>
+    Record<keyof Omit<WebSocketTransport, 'local' | 'address' | 'cluster' | 'payloadBytesMax'>, unknown[]>
   > = {
     send: ['b', 0, bytesOf('x'), 'protocol'],
     waitForPeer: ['b', { timeoutMs: 1000 }],
     ready: ['b', 'protocol'],
     call: ['b', 'echo', bytesOf('x'), { timeoutMs: 1000 }],
     handle: ['other', () => {}],
-    updatePeers: [[]],
+    updatePeers: [{}],
     renewTls: [{ key: '', cert: '', ca: '' }],
     start: [{}, ''],
     connected: [],
@@ -63,8 +64,8 @@ describe('every function of a transport', () => {
       b.transport.handle('echo', ({ payload }) => payload);
       for (const [position] of args.entries()) {
         for (const value of invalidValues) {
-          // An empty list of peers is valid and closes the connection.
-          if (name === 'updatePeers' && Array.isArray(value) && value.length === 0) continue;
+          // An empty record of peers is valid and closes the connection.
+          if (name === 'updatePeers' && describeValue(value) === 'an object') continue;
           const thrown = await thrownBy(a.transport, name, args.with(position, value));
           const described = `${name}, argument ${position}: ${typeof value}, ${String(thrown)}`;
           expect(thrown === undefined || isSynodError(thrown), described).toBe(true);
@@ -86,8 +87,8 @@ describe('every function of a transport', () => {
 });
 
 describe('every option of a transport', () => {
-  const common = { clusterId: 'test', id: 'a', listen: { port: 0 }, peers: [] };
-  const names = ['clusterId', 'id', 'listen', 'peers', 'token', 'tls', 'random', 'clock', 'limits'];
+  const common = { cluster: 'test', id: 'a', listen: { port: 0 }, peers: {} };
+  const names = ['cluster', 'id', 'listen', 'peers', 'token', 'tls', 'random', 'clock', 'limits'];
   names.push('heartbeatMs', 'reconnect', 'onEvent');
 
   it.each(names)('%s is accepted, or rejected by an error that names it', (name) => {
@@ -109,12 +110,12 @@ describe('an unknown option', () => {
     ['token', { tokn: 'sixteen bytes or more' }],
     ['host', { listen: { port: 0, hots: '::' } }],
     ['port', { listen: { port: 0, additional: [{ host: '::1', prot: 0 }] } }],
-    ['address', { peers: [{ id: 'b', adress: 'ws://h:1' }] }],
+    ['cluster', { clusterId: 'orders' }],
     ['frameBytesMax', { limits: { frameByteMax: 4096 } }],
     ['capMs', { reconnect: { capMS: 1 } }],
     ['mutual', { tls: { mutal: true } }],
   ])('is refused with the nearest name: %s', (nearest, wrong) => {
-    const options = { id: 'a', listen: { port: 0 }, peers: [], ...wrong };
+    const options = { id: 'a', listen: { port: 0 }, peers: {}, ...wrong };
     expect(() => Reflect.apply(createWebSocketTransport, undefined, [options])).toThrow(`mean ${nearest}?`);
   });
 
@@ -124,7 +125,7 @@ describe('an unknown option', () => {
     ['call', 'timeoutMs', ['b', 'echo', undefined, { timeout: 1 }]],
     ['close', 'drainMs', [{ drain: 1 }]],
   ])('is refused by %s', async (name, nearest, args) => {
-    const transport = createWebSocketTransport({ id: 'a', listen: { port: 0 }, peers: [] });
+    const transport = createWebSocketTransport({ id: 'a', listen: { port: 0 }, peers: {} });
     expect(String(await thrownBy(transport, name, args))).toContain(`mean ${nearest}?`);
   });
 });
@@ -150,7 +151,7 @@ describe('nodes with equal random sources', () => {
     const waits = new Map<string, number[]>();
     for (const random of [() => ({ random: new Random(1) }), () => ({})]) {
       waits.clear();
-      const peers = [{ id: 'z', address: 'ws://127.0.0.1:1' }];
+      const peers = { z: 'ws://127.0.0.1:1' };
       const reconnect = { baseMs: 100, capMs: 100 };
       const nodes = await Promise.all(
         ['n1', 'n2', 'n3', 'n4', 'n5'].map((id) => startNode(id, { ...random(), peers, reconnect })),
@@ -169,13 +170,16 @@ describe('nodes with equal random sources', () => {
 });
 
 describe('the error for a likely mistake', () => {
-  it('shows the shape of peers', () => {
-    const peers = { a: 'ws://127.0.0.1:1' } as never;
-    expect(() => createWebSocketTransport({ id: 'a', peers })).toThrow("[{ id: 'a', address: ");
-  });
+  it.each([[[{ id: 'a', address: 'ws://h:1' }]], [['ws://h:1']], [new Map([['a', 'ws://h:1']])]])(
+    'shows the shape of peers: %o',
+    (peers) => {
+      const options = { id: 'a', listen: { port: 0 }, peers: peers as never };
+      expect(() => createWebSocketTransport(options)).toThrow("such as { n1: 'ws://");
+    },
+  );
 
   it('says that the transport has not been started', async () => {
-    const peers = [{ id: 'b', address: 'ws://127.0.0.1:1' }];
+    const peers = { b: 'ws://127.0.0.1:1' };
     const transport = createWebSocketTransport({ id: 'a', peers, listen: { port: 0 } });
     const failure = { code: 'NOT_CONNECTED', message: expect.stringContaining('a has not been started') };
     await expect(transport.waitForPeer('b', { timeoutMs: 1 })).rejects.toMatchObject(failure);

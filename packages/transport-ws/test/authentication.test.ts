@@ -7,13 +7,13 @@ import { bytesOf, closeNodes, startNode, untilUp, urlOf } from './test-node.js';
 afterEach(closeNodes);
 
 const token = 'a token of enough bytes';
-const peers = [{ id: 'a', address: 'ws://127.0.0.1:1' }];
+const peers = { a: 'ws://127.0.0.1:1' };
 const versions = { least: 1, greatest: 2 };
 
 describe('nodes with a shared token', () => {
   it('talk', async () => {
     const b = await startNode('b', { peers, token });
-    const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }], token });
+    const a = await startNode('a', { peers: { b: urlOf(b) }, token });
     await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
     a.transport.send('b', bytesOf('proved'));
     await b.recorder.until(() => b.recorder.payloads.length === 1);
@@ -45,7 +45,7 @@ describe('without the token', () => {
     ]) {
       const b = await startNode('b', { peers, ...(ofB === undefined ? {} : { token: ofB }) });
       const a = await startNode('a', {
-        peers: [{ id: 'b', address: urlOf(b) }],
+        peers: { b: urlOf(b) },
         ...(ofA === undefined ? {} : { token: ofA }),
       });
       await a.recorder.until(() => a.recorder.all('refusedByPeer').length > 0);

@@ -20,14 +20,14 @@ afterEach(async () => {
 /** Node `a` with a peer `b` that can stop reading. */
 async function startBeforeStuckReader(): Promise<{ a: TestNode; b: TestNode; proxy: NetworkProxy }> {
   const b = await startNode('b', {
-    peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }],
+    peers: { a: 'ws://127.0.0.1:1' },
     limits,
     heartbeatMs: 60_000,
   });
   const proxy = await NetworkProxy.startBefore(portOf(b));
   cleanups.push(() => proxy.close());
   const a = await startNode('a', {
-    peers: [{ id: 'b', address: proxy.url }],
+    peers: { b: proxy.url },
     limits,
     heartbeatMs: 60_000,
   });
@@ -99,11 +99,11 @@ describe('a peer that stops reading', () => {
   });
 
   it('is disconnected after three silent periods, even while data is queued for it', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], limits });
+    const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, limits });
     const proxy = await NetworkProxy.startBefore(portOf(b));
     cleanups.push(() => proxy.close());
     const a = await startNode('a', {
-      peers: [{ id: 'b', address: proxy.url }],
+      peers: { b: proxy.url },
       // More than the buffers of the system take, however few turns pass on a busy machine.
       limits: { ...limits, protocolLaneBytesMax: 32 * mebibyte },
       heartbeatMs: 30,
@@ -129,10 +129,10 @@ describe('a peer that stops reading', () => {
 
 describe('a slow peer', () => {
   it('stays connected while one large frame takes many heartbeat periods', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], heartbeatMs: 40 });
+    const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, heartbeatMs: 40 });
     const proxy = await NetworkProxy.startBefore(portOf(b));
     cleanups.push(() => proxy.close());
-    const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }], heartbeatMs: 40 });
+    const a = await startNode('a', { peers: { b: proxy.url }, heartbeatMs: 40 });
     await untilUp(a, 'b');
     await untilUp(b, 'a');
     proxy.throttle(16 * kibibyte);
@@ -176,12 +176,12 @@ describe('the lanes', () => {
 describe('ready()', () => {
   it('resolves when the lane has space, and when the connection is lost', async () => {
     const b = await startNode('b', {
-      peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }],
+      peers: { a: 'ws://127.0.0.1:1' },
       heartbeatMs: 60_000,
     });
     const proxy = await NetworkProxy.startBefore(portOf(b));
     cleanups.push(() => proxy.close());
-    const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }], heartbeatMs: 60_000 });
+    const a = await startNode('a', { peers: { b: proxy.url }, heartbeatMs: 60_000 });
     expect(await a.transport.ready('nobody')).toBe(false);
     await untilUp(a, 'b');
     await untilUp(b, 'a');

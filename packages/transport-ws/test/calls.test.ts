@@ -160,11 +160,11 @@ describe('a call', () => {
   });
 
   it('fails with unknown effect when the connection is lost, and with no effect when there is none', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }] });
+    const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' } });
     const proxy = await NetworkProxy.startBefore(portOf(b));
     cleanups.push(() => proxy.close());
     const a = await startNode('a', {
-      peers: [{ id: 'b', address: proxy.url }],
+      peers: { b: proxy.url },
       reconnect: { baseMs: 5000, capMs: 5000 },
     });
     await untilUp(a, 'b');
@@ -298,7 +298,7 @@ describe('a peer that violates the protocol of calls', () => {
   ];
 
   it.each(cases)('and %s is disconnected, and the process continues', async (_name, frame) => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }] });
+    const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' } });
     b.transport.handle('never', () => new Promise(() => {}));
     const rawPeer = await RawPeer.connect(urlOf(b));
     await rawPeer.completeHandshake();
@@ -309,7 +309,7 @@ describe('a peer that violates the protocol of calls', () => {
   });
 
   it('that sends items of a later version stays connected', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }] });
+    const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' } });
     b.transport.handle('echo', ({ payload }) => payload);
     const rawPeer = await RawPeer.connect(urlOf(b));
     await rawPeer.completeHandshake();
@@ -321,7 +321,7 @@ describe('a peer that violates the protocol of calls', () => {
 
   it('and never reads the answers is disconnected eventually', async () => {
     const b = await startNode('b', {
-      peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }],
+      peers: { a: 'ws://127.0.0.1:1' },
       limits: { frameBytesMax: 65536, callLaneBytesMax: 65536, socketBytesMax: 65536 },
       heartbeatMs: 60_000,
     });

@@ -66,7 +66,7 @@ describe('close', () => {
 
   it('is not what a peer sees that was only removed', async () => {
     const { a, b } = await startPair();
-    b.transport.updatePeers([]);
+    b.transport.updatePeers({});
     await a.recorder.until(() => a.recorder.events('down').length > 0);
     expect(a.recorder.events('down')[0]?.code).toBeUndefined();
   });
@@ -92,17 +92,14 @@ describe('close', () => {
   it('leaves nothing open while connecting, during handshakes and during admissions', async () => {
     const before = await openSockets();
     const clock = new CountingClock();
-    const b = await startNode('b', { clock, peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }] });
+    const b = await startNode('b', { clock, peers: { a: 'ws://127.0.0.1:1' } });
     b.recorder.decision = () => new Promise(() => {});
     const rawPeers = await Promise.all([1, 2, 3].map(() => RawPeer.connect(urlOf(b))));
     rawPeers[0]?.socket.send(sealHello(helloOfA()));
     await b.recorder.until(() => b.recorder.all('admit').length === 1);
     const a = await startNode('a', {
       clock,
-      peers: [
-        { id: 'b', address: urlOf(b) },
-        { id: 'c', address: 'ws://127.0.0.1:1' },
-      ],
+      peers: { b: urlOf(b), c: 'ws://127.0.0.1:1' },
     });
     await Promise.all([a.transport.close(), b.transport.close()]);
     await Promise.all(rawPeers.map(({ closed }) => closed));
@@ -117,11 +114,11 @@ describe('close', () => {
   it('does not wait long for a peer that does not respond', async () => {
     const clock = new ManualClock();
     const b = await startNode('b', {
-      peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }],
+      peers: { a: 'ws://127.0.0.1:1' },
       clock: new ManualClock(),
     });
     const proxy = await NetworkProxy.startBefore(portOf(b));
-    const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }], clock });
+    const a = await startNode('a', { peers: { b: proxy.url }, clock });
     await untilUp(a, 'b');
     proxy.dropData();
     const closing = a.transport.close();
@@ -145,7 +142,7 @@ describe('close', () => {
   });
 
   it('can be called before and during start', async () => {
-    const options = { clusterId: 'test', id: 'a', listen: { port: 0 }, peers: [], random: new Random(1) };
+    const options = { cluster: 'test', id: 'a', listen: { port: 0 }, peers: {}, random: new Random(1) };
     const never = createWebSocketTransport(options);
     await never.close();
     await expect(never.start(new CallRecorder(), incarnationOf('a'))).rejects.toThrow('closed');
@@ -165,10 +162,10 @@ describe('start', () => {
     const taken = createServer().listen(port, '127.0.0.1');
     await new Promise((resolve) => taken.once('listening', resolve));
     const transport = createWebSocketTransport({
-      clusterId: 'test',
+      cluster: 'test',
       id: 'a',
       listen: { port },
-      peers: [],
+      peers: {},
       random: new Random(1),
     });
     const failure = await transport
@@ -194,10 +191,10 @@ describe('start', () => {
 
   it('rejects a malformed incarnation', async () => {
     const transport = createWebSocketTransport({
-      clusterId: 'test',
+      cluster: 'test',
       id: 'a',
       listen: { port: 0 },
-      peers: [],
+      peers: {},
       random: new Random(1),
     });
     await expect(transport.start(new CallRecorder(), 'nonsense')).rejects.toMatchObject({

@@ -1,5 +1,5 @@
 /** Runs the conformance suite that every transport must pass. */
-import type { PeerAddress } from '@synod/core';
+import type { Peers } from '@synod/core';
 import { transportCases } from '@synod/testing/conformance';
 import { describe, it } from 'vitest';
 import { createWebSocketTransport, type WebSocketTransport } from '../src/index.js';
@@ -7,12 +7,12 @@ import { createWebSocketTransport, type WebSocketTransport } from '../src/index.
 const cases = transportCases({
   openCluster() {
     const nodes = new Map<string, WebSocketTransport>();
-    const peers = (): PeerAddress[] =>
-      [...nodes].map(([id, { address }]) => ({ id, address: address?.url ?? 'ws://127.0.0.1:1' }));
+    const peers = (): Peers =>
+      Object.fromEntries([...nodes].map(([id, { address }]) => [id, address?.url ?? 'ws://127.0.0.1:1']));
     return {
       async startNode(id, handler, incarnation) {
         const transport = createWebSocketTransport({
-          clusterId: 'conformance',
+          cluster: 'conformance',
           id,
           listen: { port: 0 },
           peers: peers(),

@@ -29,10 +29,10 @@ afterEach(async () => {
 async function startPairOverProxy(
   heartbeatMs: number,
 ): Promise<{ a: TestNode; b: TestNode; proxy: NetworkProxy }> {
-  const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], heartbeatMs });
+  const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, heartbeatMs });
   const proxy = await NetworkProxy.startBefore(portOf(b));
   cleanups.push(() => proxy.close());
-  const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }], heartbeatMs });
+  const a = await startNode('a', { peers: { b: proxy.url }, heartbeatMs });
   await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
   return { a, b, proxy };
 }
@@ -45,7 +45,7 @@ describe('a listener that restarts on the same port', () => {
       const before = restart === 1 ? b : undefined;
       await before?.transport.close();
       await untilDown(a, 'b');
-      const restarted = await startNode('b', { listen: { port }, peers: [{ id: 'a', address: urlOf(a) }] });
+      const restarted = await startNode('b', { listen: { port }, peers: { a: urlOf(a) } });
       await untilUp(a, 'b');
       a.transport.send('b', bytesOf('hello again'));
       await restarted.recorder.until(() => restarted.recorder.payloads.length === 1);
@@ -60,7 +60,7 @@ describe('a listener that restarts on the same port', () => {
 
   it('is retried with growing, jittered delays up to the cap while it is down', async () => {
     const a = await startNode('a', {
-      peers: [{ id: 'b', address: 'ws://127.0.0.1:1' }],
+      peers: { b: 'ws://127.0.0.1:1' },
       reconnect: { baseMs: 2, capMs: 16 },
     });
     await a.recorder.until(() => a.recorder.events('retrying').length >= 10);
@@ -89,7 +89,7 @@ describe('an unstable peer', () => {
     });
     cleanups.push(() => flapping.close());
     const a = await startNode('a', {
-      peers: [{ id: 'b', address: flapping.url }],
+      peers: { b: flapping.url },
       reconnect: { baseMs: 2, capMs: 128 },
       clock,
     });
@@ -113,7 +113,7 @@ describe('an unstable peer', () => {
     cleanups.push(() => silent.close());
     const { port } = silent.address() as AddressInfo;
     const a = await startNode('a', {
-      peers: [{ id: 'b', address: `ws://127.0.0.1:${port}` }],
+      peers: { b: `ws://127.0.0.1:${port}` },
       limits: { handshakeTimeoutMs: 40 },
     });
     await a.recorder.until(() => a.recorder.events('retrying').length >= 2);
@@ -190,7 +190,7 @@ describe('a damaged frame', () => {
 describe('updatePeers', () => {
   it('closes the connection to a removed node and does not reconnect', async () => {
     const { a, b } = await startPair();
-    a.transport.updatePeers([]);
+    a.transport.updatePeers({});
     expect(a.recorder.all('peerDown')).toMatchObject([
       { peer: 'b', reason: 'b was removed from the peers of a' },
     ]);
@@ -201,17 +201,11 @@ describe('updatePeers', () => {
 
   it('reconnects to a node whose address changed, and does not affect others', async () => {
     const { a, b } = await startPair();
-    const c = await startNode('c', { peers: [{ id: 'a', address: urlOf(a) }] });
-    a.transport.updatePeers([
-      { id: 'b', address: urlOf(b) },
-      { id: 'c', address: urlOf(c) },
-    ]);
+    const c = await startNode('c', { peers: { a: urlOf(a) } });
+    a.transport.updatePeers({ b: urlOf(b), c: urlOf(c) });
     await untilUp(a, 'c');
-    const moved = await startNode('b', { peers: [{ id: 'a', address: urlOf(a) }] });
-    a.transport.updatePeers([
-      { id: 'b', address: urlOf(moved) },
-      { id: 'c', address: urlOf(c) },
-    ]);
+    const moved = await startNode('b', { peers: { a: urlOf(a) } });
+    a.transport.updatePeers({ b: urlOf(moved), c: urlOf(c) });
     await untilUp(moved, 'a');
     await untilUp(a, 'b');
     expect(a.recorder.all('peerDown').map(({ peer }) => peer)).toEqual(['b']);
@@ -222,11 +216,8 @@ describe('updatePeers', () => {
 
   it('rejects an invalid list and keeps the previous one', async () => {
     const { a, b } = await startPair();
-    const twice = { id: 'b', address: urlOf(b) };
-    expect(() => a.transport.updatePeers([twice, twice])).toThrow('listed twice');
-    expect(() => a.transport.updatePeers([{ id: 'b', address: 'http://127.0.0.1:1' }])).toThrow(
-      'ws://host:port',
-    );
+    expect(() => a.transport.updatePeers({ 'b c': urlOf(b) })).toThrow('is not a node id');
+    expect(() => a.transport.updatePeers({ b: 'http://127.0.0.1:1' })).toThrow('ws://host:port');
     expect(a.transport.connected()).toEqual(['b']);
   });
 });

@@ -18,16 +18,16 @@ import {
 afterEach(closeNodes);
 
 it('two nodes need only their ids and one list of peers', async () => {
-  const peers = [
-    { id: 'a', address: `ws://127.0.0.1:${await reservePorts()}` },
-    { id: 'b', address: `ws://127.0.0.1:${await reservePorts()}/path` },
-  ];
+  const peers = {
+    a: `ws://127.0.0.1:${await reservePorts()}`,
+    b: `ws://127.0.0.1:${await reservePorts()}/path`,
+  };
   const a = createWebSocketTransport({ id: 'a', peers });
   const b = createWebSocketTransport({ id: 'b', peers });
   const kept: unknown[] = [];
   await Promise.all([a.start(), b.start({ onMessage: (...message) => kept.push(message) })]);
   await Promise.all([a.waitForPeer('b'), b.waitForPeer('a')]);
-  expect(b.address?.url).toBe(peers[1]?.address);
+  expect(b.address?.url).toBe(peers.b);
   a.send('b', bytesOf('hello'));
   await Promise.all([a.close({ drainMs: 60_000 }), b.close({ drainMs: 60_000 })]);
   expect(kept).toEqual([['a', bytesOf('hello')]]);
@@ -38,14 +38,14 @@ it.each([
   ['ws://127.0.0.1.example.org:7001', 'set token or tls'],
   ['wss://localhost/synod', 'set tls, or set listen'],
 ])('a node does not listen at %s by default', (address, remedy) => {
-  expect(() => createWebSocketTransport({ id: 'a', peers: [{ id: 'a', address }] })).toThrow(remedy);
+  expect(() => createWebSocketTransport({ id: 'a', peers: { a: address } })).toThrow(remedy);
 });
 
 describe('waitForPeer', () => {
   it('says why the peer did not connect in time', async () => {
     const clock = new ManualClock();
-    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], clusterId: 'other' });
-    const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }], clock });
+    const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, cluster: 'other' });
+    const a = await startNode('a', { peers: { b: urlOf(b) }, clock });
     const failure = failureOf(a.transport.waitForPeer('b', { timeoutMs: 1000 }));
     await a.recorder.until(() => a.recorder.events('retrying').length > 0);
     clock.advance(1000);
@@ -56,7 +56,7 @@ describe('waitForPeer', () => {
   });
 
   it('ends when it is aborted, the peer is removed or the transport is closed', async () => {
-    const peers = ['a', 'b'].map((id) => ({ id, address: 'ws://127.0.0.1:1' }));
+    const peers = { a: 'ws://127.0.0.1:1', b: 'ws://127.0.0.1:1' };
     const { transport } = await startNode('c', { peers });
     const controller = new AbortController();
     const waits = [
@@ -66,7 +66,7 @@ describe('waitForPeer', () => {
       transport.waitForPeer('unknown'),
     ].map(failureOf);
     controller.abort();
-    transport.updatePeers(peers.slice(0, 1));
+    transport.updatePeers({ a: peers.a });
     await transport.close();
     const codes = ['CANCELLED', 'NOT_CONNECTED', 'CLOSED', 'INVALID_ARGUMENT'];
     expect(await Promise.all(waits)).toMatchObject(codes.map((code) => ({ code })));

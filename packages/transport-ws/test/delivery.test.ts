@@ -82,9 +82,9 @@ describe('payloads', () => {
 
 describe('masking', () => {
   it('is applied to what the connecting side sends', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }] });
+    const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' } });
     const proxy = await NetworkProxy.startBefore(portOf(b));
-    const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }] });
+    const a = await startNode('a', { peers: { b: proxy.url } });
     await untilUp(a, 'b');
     const wire = proxy.recordClientData();
     a.transport.send('b', bytesOf('GET /like-http'));
@@ -98,7 +98,7 @@ describe('masking', () => {
 
 describe('send', () => {
   it('drops payloads for nodes that are not connected, for unknown nodes and for this node itself', async () => {
-    const a = await startNode('a', { peers: [{ id: 'b', address: 'ws://127.0.0.1:1' }] });
+    const a = await startNode('a', { peers: { b: 'ws://127.0.0.1:1' } });
     expect(a.transport.send('b', bytesOf('x'))).toBe(false);
     expect(a.transport.send('b', bytesOf('x'))).toBe(false);
     expect(a.transport.send('nobody', bytesOf('x'))).toBe(false);
@@ -110,13 +110,13 @@ describe('send', () => {
   });
 
   it('can be called from onPeerUp and onPayload', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }] });
+    const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' } });
     b.recorder.beforePayload = (payload) => {
       b.transport.send('a', Buffer.concat([Buffer.from('echo '), payload]));
     };
     const a = await startNode('a');
     const greeted = a.recorder.until(() => a.transport.connected().length === 1).then(nextTurn);
-    a.transport.updatePeers([{ id: 'b', address: b.transport.address?.url ?? '' }]);
+    a.transport.updatePeers({ b: b.transport.address?.url ?? '' });
     await greeted;
     a.transport.send('b', bytesOf('hi'));
     await a.recorder.until(() => a.recorder.payloads.length === 1);

@@ -18,10 +18,10 @@ afterEach(closeNodes);
 /** Connects two nodes through a proxy. Their clock stands still, so no timeout ends a wait by itself. */
 async function startBehindProxy() {
   const clock = new ManualClock();
-  const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], clock });
+  const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, clock });
   const proxy = await NetworkProxy.startBefore(portOf(b));
   onTestFinished(() => proxy.close());
-  const a = await startNode('a', { peers: [{ id: 'b', address: proxy.url }], clock });
+  const a = await startNode('a', { peers: { b: proxy.url }, clock });
   await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
   return { a, b, proxy, clock };
 }

@@ -92,7 +92,7 @@ describe('decoders of received bytes', () => {
   it(`withstand ${inputs} forged inputs`, () => {
     const refused = { handshakes: 0, batches: 0 };
     const terms = {
-      clusterId: 'test',
+      cluster: 'test',
       id: 'b',
       incarnation: '0'.repeat(32),
       isKnown: (id: string) => id === 'a',

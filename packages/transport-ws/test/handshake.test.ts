@@ -32,8 +32,8 @@ describe('two nodes of one cluster', () => {
 
   it('have one connection, opened by the node with the smaller id, although both know an address', async () => {
     const b = await startNode('b');
-    const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }] });
-    b.transport.updatePeers([{ id: 'a', address: urlOf(a) }]);
+    const a = await startNode('a', { peers: { b: urlOf(b) } });
+    b.transport.updatePeers({ a: urlOf(a) });
     await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
     expect(b.recorder.events('connecting')).toEqual([]);
     expect(a.recorder.events('up')).toHaveLength(1);
@@ -42,12 +42,12 @@ describe('two nodes of one cluster', () => {
 
   it('exchange no payload before both admitted the other', async () => {
     let admit: () => void = () => {};
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     b.recorder.decision = () =>
       new Promise((resolve) => {
         admit = () => resolve(undefined);
       });
-    const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }] });
+    const a = await startNode('a', { peers: { b: urlOf(b) } });
     await b.recorder.until(() => b.recorder.all('admit').length === 1);
     await a.recorder.until(() => a.recorder.all('admit').length === 1);
     for (let turn = 0; turn < 20; turn++) await nextTurn();
@@ -62,11 +62,11 @@ describe('two nodes of one cluster', () => {
   });
 
   it('connect although the admission handler of one of them fails at first', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     let asked = 0;
     b.recorder.decision = () =>
       asked++ === 0 ? Promise.reject(new Error('disk on fire')) : Promise.resolve(undefined);
-    const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }] });
+    const a = await startNode('a', { peers: { b: urlOf(b) } });
     await untilUp(a, 'b');
     expect(b.recorder.events('handshakeFailed')[0]?.reason).toContain('disk on fire');
   });
@@ -74,8 +74,8 @@ describe('two nodes of one cluster', () => {
 
 describe('an invalid hello is refused with a reason for both sides:', () => {
   it('another cluster', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }], clusterId: 'orders' });
-    const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }], clusterId: 'billing' });
+    const b = await startNode('b', { peers: { a: unreachable }, cluster: 'orders' });
+    const a = await startNode('a', { peers: { b: urlOf(b) }, cluster: 'billing' });
     await a.recorder.until(() => a.recorder.all('refusedByPeer').length >= 2);
     const [first] = a.recorder.all('refusedByPeer');
     expect(first).toMatchObject({ peer: 'b', refusal: { code: 'WRONG_CLUSTER' } });
@@ -90,8 +90,8 @@ describe('an invalid hello is refused with a reason for both sides:', () => {
   });
 
   it('a node that is no peer', async () => {
-    const b = await startNode('b', { peers: [{ id: 'c', address: unreachable }] });
-    const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }] });
+    const b = await startNode('b', { peers: { c: unreachable } });
+    const a = await startNode('a', { peers: { b: urlOf(b) } });
     await a.recorder.until(() => a.recorder.all('refusedByPeer').length > 0);
     expect(a.recorder.all('refusedByPeer')[0]).toMatchObject({
       peer: 'b',
@@ -102,13 +102,13 @@ describe('an invalid hello is refused with a reason for both sides:', () => {
       peer: 'a',
       refusal: { code: 'UNKNOWN_NODE' },
     });
-    b.transport.updatePeers([{ id: 'a', address: unreachable }]);
+    b.transport.updatePeers({ a: unreachable });
     await untilUp(a, 'b');
   });
 
   it('another node at the address', async () => {
-    const c = await startNode('c', { peers: [{ id: 'a', address: unreachable }] });
-    const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(c) }] });
+    const c = await startNode('c', { peers: { a: unreachable } });
+    const a = await startNode('a', { peers: { b: urlOf(c) } });
     await a.recorder.until(() => a.recorder.all('refusedByPeer').length > 0);
     const [first] = a.recorder.all('refusedByPeer');
     expect(first).toMatchObject({ peer: 'b', refusal: { code: 'WRONG_NODE' } });
@@ -121,10 +121,10 @@ describe('an invalid hello is refused with a reason for both sides:', () => {
   });
 
   it('an incarnation that the handler of the listening node does not admit', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     b.recorder.decision = () =>
       Promise.resolve({ code: 'INCARNATION_LOST', reason: 'the disk of a was wiped' });
-    const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }] });
+    const a = await startNode('a', { peers: { b: urlOf(b) } });
     await a.recorder.until(() => a.recorder.all('refusedByPeer').length > 0);
     const refusal = { code: 'INCARNATION_LOST', reason: 'the disk of a was wiped' };
     expect(a.recorder.all('refusedByPeer')[0]).toEqual({ type: 'refusedByPeer', peer: 'b', refusal });
@@ -133,11 +133,11 @@ describe('an invalid hello is refused with a reason for both sides:', () => {
   });
 
   it('an incarnation that the handler of the dialing node does not admit', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     const refusal = { code: 'INCARNATION_LOST', reason: 'the disk of b was wiped' } as const;
-    const a = await startNode('a', { peers: [] });
+    const a = await startNode('a', { peers: {} });
     a.recorder.decision = () => Promise.resolve(refusal);
-    a.transport.updatePeers([{ id: 'b', address: urlOf(b) }]);
+    a.transport.updatePeers({ b: urlOf(b) });
     await b.recorder.until(() => b.recorder.all('refusedByPeer').length > 0);
     expect(b.recorder.all('refusedByPeer')[0]).toEqual({ type: 'refusedByPeer', peer: 'a', refusal });
     expect(a.recorder.events('refused')[0]).toMatchObject({ by: 'us', peer: 'b', refusal });
@@ -145,18 +145,18 @@ describe('an invalid hello is refused with a reason for both sides:', () => {
 
   it('an incarnation, on both sides at once', async () => {
     const refusal = { code: 'INCARNATION_LOST', reason: 'wiped' } as const;
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     b.recorder.decision = () => Promise.resolve(refusal);
-    const a = await startNode('a', { peers: [] });
+    const a = await startNode('a', { peers: {} });
     a.recorder.decision = () => Promise.resolve(refusal);
-    a.transport.updatePeers([{ id: 'b', address: urlOf(b) }]);
+    a.transport.updatePeers({ b: urlOf(b) });
     const isRefused = () => a.recorder.all('refusedByPeer').length > 0;
     await a.recorder.until(isRefused);
     expect(b.recorder.events('refused').some(({ by }) => by === 'us')).toBe(true);
   });
 
   it('an incarnation, by a peer that was itself refused at the same time', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     b.recorder.decision = () => Promise.resolve({ code: 'INCARNATION_LOST', reason: 'a was wiped' });
     const rawPeer = await RawPeer.connect(urlOf(b));
     rawPeer.socket.on('message', () => {
@@ -172,7 +172,7 @@ describe('an invalid hello is refused with a reason for both sides:', () => {
   });
 
   it('no common version, found by the listening node', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     const rawPeer = await RawPeer.connect(urlOf(b));
     rawPeer.socket.send(sealHello(helloOfA({ versions: { least: 7, greatest: 9 } })));
     const frame = await rawPeer.frame(0);
@@ -186,7 +186,7 @@ describe('an invalid hello is refused with a reason for both sides:', () => {
   it('no common version, another cluster or another node, found by the dialing node', async () => {
     const answers = [
       { hello: { versions: { least: 7, greatest: 9 } }, code: 'VERSION_MISMATCH' },
-      { hello: { clusterId: 'other' }, code: 'WRONG_CLUSTER' },
+      { hello: { cluster: 'other' }, code: 'WRONG_CLUSTER' },
       { hello: { id: 'c' }, code: 'WRONG_NODE' },
       { hello: { wantedId: 'c' }, code: 'WRONG_NODE' },
     ] as const;
@@ -196,7 +196,7 @@ describe('an invalid hello is refused with a reason for both sides:', () => {
           rawPeer.socket.send(sealHello(helloOfA({ id: 'b', wantedId: 'a', ...hello })));
           void rawPeer.frame(1).then(resolve);
         }).then(async (server) => {
-          const a = await startNode('a', { peers: [{ id: 'b', address: server.url }] });
+          const a = await startNode('a', { peers: { b: server.url } });
           await a.recorder.until(() => a.recorder.events('refused').length > 0);
           expect(a.recorder.events('refused')[0]).toMatchObject({ by: 'us', peer: 'b', refusal: { code } });
           await a.transport.close();
@@ -208,14 +208,14 @@ describe('an invalid hello is refused with a reason for both sides:', () => {
   });
 
   it('a connecting node with the greater id', async () => {
-    const b = await startNode('b', { peers: [{ id: 'c', address: unreachable }] });
+    const b = await startNode('b', { peers: { c: unreachable } });
     const rawPeer = await RawPeer.connect(urlOf(b));
     rawPeer.socket.send(sealHello(helloOfA({ id: 'c' })));
     expect(await rawPeer.frame(0)).toMatchObject({ type: 'refuse', refusal: { code: 'MALFORMED' } });
   });
 
   it('a welcome without a hello, a second hello, a second welcome', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     b.recorder.decision = () => new Promise(() => {});
     const hello = sealHello(helloOfA());
     for (const frames of [[sealWelcome()], [hello, hello], [hello, sealWelcome(), sealWelcome()]]) {
@@ -232,7 +232,7 @@ describe('an invalid hello is refused with a reason for both sides:', () => {
 
 describe('a refused node', () => {
   it('ignores refusals on connections without a valid hello', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     const rawPeer = await RawPeer.connect(urlOf(b));
     rawPeer.socket.send(sealRefusal({ code: 'INCARNATION_LOST', reason: 'made up' }));
     await rawPeer.closed;
@@ -244,17 +244,17 @@ describe('a refused node', () => {
     const refusal = sealRefusal({ code: 'INCARNATION_LOST', reason: 'made up' });
     const { url, close } = await listenAsRawPeer(({ socket }) => socket.send(refusal));
     onTestFinished(close);
-    const a = await startNode('a', { token: 'a token of the cluster', peers: [{ id: 'b', address: url }] });
+    const a = await startNode('a', { token: 'a token of the cluster', peers: { b: url } });
     await a.recorder.until(() => a.recorder.all('refusedByPeer').length > 0);
     expect(a.recorder.all('refusedByPeer')[0]).toMatchObject({ refusal: { code: 'UNAUTHENTICATED' } });
   });
 
   it('reconnects by itself once it is admitted', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     let decisions = 0;
     b.recorder.decision = () =>
       Promise.resolve(decisions++ < 3 ? { code: 'INCARNATION_LOST', reason: 'not yet' } : undefined);
-    const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }] });
+    const a = await startNode('a', { peers: { b: urlOf(b) } });
     await untilUp(a, 'b');
     expect(a.recorder.all('refusedByPeer')).toHaveLength(3);
     for (const { delayMs } of a.recorder.events('retrying')) {
@@ -266,7 +266,7 @@ describe('a refused node', () => {
 
 describe('a second connection of one peer', () => {
   it('replaces the first once it is up: one disconnect, then one connect', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     const first = await RawPeer.connect(urlOf(b));
     await first.completeHandshake();
     await untilUp(b, 'a');
@@ -280,7 +280,7 @@ describe('a second connection of one peer', () => {
   });
 
   it('does not affect the first until it is admitted', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     const first = await RawPeer.connect(urlOf(b));
     await first.completeHandshake();
     await untilUp(b, 'a');
@@ -295,7 +295,7 @@ describe('a second connection of one peer', () => {
   });
 
   it('replaces one that waits for its admission; the handler decides on them one after the other', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     let undecided = 0;
     let most = 0;
     const pending: (() => void)[] = [];
@@ -325,7 +325,7 @@ describe('a second connection of one peer', () => {
   });
 
   it('causes at most two admission requests, no matter how many hellos arrive before the decision', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: unreachable }] });
+    const b = await startNode('b', { peers: { a: unreachable } });
     const pending: (() => void)[] = [];
     b.recorder.decision = () => new Promise((resolve) => pending.push(() => resolve(undefined)));
     let newest = await RawPeer.connect(urlOf(b));

@@ -22,10 +22,10 @@ import {
 
 afterEach(closeNodes);
 
-const peers = [{ id: 'a', address: 'ws://127.0.0.1:1' }];
+const peers = { a: 'ws://127.0.0.1:1' };
 
 async function expectStillWorks(b: TestNode): Promise<void> {
-  const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }] });
+  const a = await startNode('a', { peers: { b: urlOf(b) } });
   await untilUp(a, 'b');
   const before = b.recorder.payloads.length;
   a.transport.send('b', bytesOf('alive?'));
@@ -109,7 +109,7 @@ describe('an unauthenticated client', () => {
   it('that sends a hello above 1 KiB is refused', async () => {
     const b = await startNode('b', { peers });
     const rawPeer = await RawPeer.connect(urlOf(b));
-    rawPeer.socket.send(sealHello(helloOfA({ clusterId: 'c'.repeat(1024) })));
+    rawPeer.socket.send(sealHello(helloOfA({ cluster: 'c'.repeat(1024) })));
     expect(await rawPeer.frame(0)).toMatchObject({ type: 'refuse', refusal: { code: 'MALFORMED' } });
   });
 
@@ -158,10 +158,10 @@ describe('an unauthenticated client', () => {
 describe('a flood of a thousand unauthenticated clients', () => {
   it('never exceeds the limit of connections, and does not prevent peers from staying or connecting', async () => {
     const b = await startNode('b', {
-      peers: [...peers, { id: '0', address: 'ws://127.0.0.1:1' }],
+      peers: { ...peers, 0: 'ws://127.0.0.1:1' },
       limits: { pendingHandshakesMax: 16 },
     });
-    const early = await startNode('0', { peers: [{ id: 'b', address: urlOf(b) }] });
+    const early = await startNode('0', { peers: { b: urlOf(b) } });
     await Promise.all([untilUp(early, 'b'), untilUp(b, '0')]);
     expect(b.transport.stats().pendingHandshakes).toBe(0);
     const flood: Socket[] = [];
@@ -172,7 +172,7 @@ describe('a flood of a thousand unauthenticated clients', () => {
       flood.push(...arrivals);
       most = Math.max(most, b.transport.stats().pendingHandshakes);
     }
-    const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }] });
+    const a = await startNode('a', { peers: { b: urlOf(b) } });
     await untilUp(a, 'b');
     most = Math.max(most, b.transport.stats().pendingHandshakes);
     expect(most).toBeLessThanOrEqual(16);

@@ -13,9 +13,9 @@ afterEach(closeNodes);
 describe('the lanes of a connection', () => {
   it('sends messages before calls, and calls before snapshots', async () => {
     const options = { limits, heartbeatMs: 60_000 };
-    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], ...options });
+    const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, ...options });
     const a = await startNode('a', {
-      peers: [{ id: 'b', address: b.transport.address?.url ?? '' }],
+      peers: { b: b.transport.address?.url ?? '' },
       ...options,
     });
     await untilUp(a, 'b');
@@ -35,9 +35,9 @@ describe('the lanes of a connection', () => {
 
   it('lets later payloads of a higher priority overtake a long one, which arrives intact', async () => {
     const options = { limits: { ...limits, frameBytesMax: 512 * kibibyte }, heartbeatMs: 60_000 };
-    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], ...options });
+    const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, ...options });
     const a = await startNode('a', {
-      peers: [{ id: 'b', address: b.transport.address?.url ?? '' }],
+      peers: { b: b.transport.address?.url ?? '' },
       ...options,
     });
     await untilUp(a, 'b');

@@ -37,8 +37,8 @@ it.each([
   ['b', 'a'],
 ])('%s learns without heartbeats that the process of %s was killed', async (id, other) => {
   const port = await reservePorts(2);
-  const peers = [id, other].map((one, at) => ({ id: one, address: `ws://127.0.0.1:${port + at}/synod` }));
-  const common = { clusterId: 'test', peers, heartbeatMs: 3_600_000 };
+  const peers = { [id]: `ws://127.0.0.1:${port}/synod`, [other]: `ws://127.0.0.1:${port + 1}/synod` };
+  const common = { cluster: 'test', peers, heartbeatMs: 3_600_000 };
   const server = createServer();
   await once(server.listen(port, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());

@@ -64,7 +64,7 @@ export class RawPeer {
 export function helloOfA(other: Partial<Hello> = {}): Hello {
   return {
     versions: { least: 1, greatest: 1 },
-    clusterId: 'test',
+    cluster: 'test',
     id: 'a',
     wantedId: 'b',
     incarnation: incarnationOf('a'),

@@ -19,7 +19,7 @@ afterEach(closeNodes);
 
 const authority = createAuthority({ name: 'test authority', days: 1 });
 const keys = issueCertificate(authority, { dnsNames: ['b'], ipAddresses: ['127.0.0.1'], days: 1 });
-const peers = [{ id: 'a', address: 'ws://127.0.0.1:1' }];
+const peers = { a: 'ws://127.0.0.1:1' };
 const onRequest = ({ url }: IncomingMessage, response: ServerResponse) => response.end(`transport ${url}`);
 const application = (incoming: IncomingMessage, response: ServerResponse) =>
   void text(incoming).then((body) => response.end(`application ${incoming.url}${body}`));
@@ -121,7 +121,7 @@ it('shares a server that listens later with another transport, but not a path', 
   expect(b.transport.address).toBeUndefined();
   await listen(server);
   await b.transport.close();
-  await untilUp(await startNode('a', { peers: [{ id: 'c', address: urlOf(c) }] }), 'c');
+  await untilUp(await startNode('a', { peers: { c: urlOf(c) } }), 'c');
 });
 
 it('limits unauthenticated connections under its path, and no others', async () => {
@@ -167,7 +167,7 @@ it(
     });
     const address = `wss://127.0.0.1:${await listen(proxy)}/synod`;
     const b = await startNode('b', { listen: { server, path: '/synod' }, peers });
-    const a = await startNode('a', { peers: [{ id: 'b', address }] });
+    const a = await startNode('a', { peers: { b: address } });
     await a.recorder.until(() => a.recorder.events('retrying').length > 0);
     expect(a.recorder.events('retrying')[0]?.reason).toContain('certificate');
     // Has the effect of NODE_EXTRA_CA_CERTS, which Node.js reads only when it starts.

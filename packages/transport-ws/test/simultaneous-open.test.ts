@@ -22,8 +22,8 @@ describe('two nodes that open at the same time', () => {
     const reconnect = { baseMs: 1, capMs: 2 };
     const a = await startNode('a', { limits, reconnect });
     const b = await startNode('b', { limits, reconnect });
-    const toA = [{ id: 'a', address: urlOf(a) }];
-    const toB = [{ id: 'b', address: urlOf(b) }];
+    const toA = { a: urlOf(a) };
+    const toB = { b: urlOf(b) };
     for (let round = 0; round < rounds; round++) {
       // Both change their peers in one turn, so each knows the other when the first frame arrives.
       if (round % 2 === 0) a.transport.updatePeers(toB);
@@ -41,15 +41,15 @@ describe('two nodes that open at the same time', () => {
       await a.recorder.until(() => a.recorder.payloads.length > (before[0] ?? 0));
       await b.recorder.until(() => b.recorder.payloads.length > (before[1] ?? 0));
       expect(b.recorder.events('up').length).toBe(opened);
-      a.transport.updatePeers([]);
-      b.transport.updatePeers([]);
+      a.transport.updatePeers({});
+      b.transport.updatePeers({});
       a.recorder.calls.length = 0;
       b.recorder.calls.length = 0;
     }
   }, 60_000);
 
   it('and have a connection of an earlier start keep only the newest, whichever arrives first', async () => {
-    const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }] });
+    const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' } });
     for (let round = 0; round < 20; round++) {
       const both = await Promise.all([RawPeer.connect(urlOf(b)), RawPeer.connect(urlOf(b))]);
       await Promise.allSettled(both.map((one) => one.completeHandshake()));

@@ -100,10 +100,10 @@ export async function startNode(
 ): Promise<TestNode> {
   const recorder = new CallRecorder();
   const transport = createWebSocketTransport({
-    clusterId: 'test',
+    cluster: 'test',
     id,
     listen: { port: 0 },
-    peers: [],
+    peers: {},
     random: new Random(`transport ${id}`),
     reconnect: { baseMs: 5, capMs: 50 },
     onEvent: recorder.onEvent,
@@ -119,8 +119,8 @@ export async function startPair(
   optionsA: Partial<WebSocketTransportOptions> = {},
   optionsB: Partial<WebSocketTransportOptions> = optionsA,
 ): Promise<{ readonly a: TestNode; readonly b: TestNode }> {
-  const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], ...optionsB });
-  const a = await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }], ...optionsA });
+  const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, ...optionsB });
+  const a = await startNode('a', { peers: { b: urlOf(b) }, ...optionsA });
   await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
   return { a, b };
 }

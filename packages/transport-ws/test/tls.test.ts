@@ -28,10 +28,10 @@ function tlsOf(id: NodeId, other: Partial<TransportTls> = {}, signer = authority
   return { ...issueCertificate(signer, { dnsNames: [id], days: 1 }), ca: authority.cert, ...other };
 }
 
-const peers = [{ id: 'a', address: 'wss://127.0.0.1:1' }];
+const peers = { a: 'wss://127.0.0.1:1' };
 
-function toB(b: TestNode): { id: string; address: string }[] {
-  return [{ id: 'b', address: `wss://127.0.0.1:${portOf(b)}` }];
+function toB(b: TestNode): { b: string } {
+  return { b: `wss://127.0.0.1:${portOf(b)}` };
 }
 
 async function expectTalk(a: TestNode, b: TestNode): Promise<void> {
@@ -135,7 +135,7 @@ describe('an invalid certificate is refused and counted:', () => {
   ])('a listener %s, which the dialer reports as TLS_FAILED', async (_, id, options) => {
     const b = await startNode(id, options());
     const address = `wss://127.0.0.1:${b.transport.address?.port}`;
-    const a = await startNode('a', { peers: [{ id: 'b', address }], tls: tlsOf('a') });
+    const a = await startNode('a', { peers: { b: address }, tls: tlsOf('a') });
     await a.recorder.until(() => a.recorder.events('retrying').length > 0);
     expect(a.recorder.events('retrying')[0]?.code).toBe('TLS_FAILED');
   });
@@ -151,7 +151,7 @@ describe('an invalid certificate is refused and counted:', () => {
 
   it('a certificate for another node than the one in the hello', async () => {
     const b = await startNode('b', {
-      peers: [...peers, { id: 'a0', address: 'wss://127.0.0.1:1' }],
+      peers: { ...peers, a0: 'wss://127.0.0.1:1' },
       tls: tlsOf('b'),
     });
     const { cert, key } = issueCertificate(authority, { dnsNames: ['a0'], days: 1 });
@@ -227,7 +227,7 @@ describe('the statistics', () => {
       [90, 30],
       [60, 7],
     ]);
-    a.transport.updatePeers([]);
+    a.transport.updatePeers({});
     await untilDown(b, 'a');
     a.transport.updatePeers(toB(b));
     await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
@@ -261,7 +261,7 @@ describe('renewal of certificates without a restart', () => {
     await expectTalk(a, b);
     const reconnect = async (): Promise<void> => {
       const ups = a.recorder.events('up').length;
-      a.transport.updatePeers([]);
+      a.transport.updatePeers({});
       await untilDown(b, 'a');
       a.transport.updatePeers(toB(b));
       await a.recorder.until(() => a.recorder.events('up').length > ups);

@@ -106,13 +106,13 @@ const polling = { timeout: 10_000, interval: 5 };
 
 /** Connects, is refused, exchanges payloads in both directions, loses the connection and reconnects. */
 async function runScenario(options: Partial<WebSocketTransportOptions>, handler: TransportHandler) {
-  const peers = [{ id: 'a', address: 'ws://127.0.0.1:1' }];
+  const peers = { a: 'ws://127.0.0.1:1' };
   const b = await startNode('b', { peers });
   let refusals = 0;
   b.recorder.decision = async () =>
     refusals++ <= failingCalls ? { code: 'UNKNOWN_NODE', reason: 'not yet' } : undefined;
   b.transport.handle('echo', ({ payload }) => payload);
-  const toB = [{ id: 'b', address: urlOf(b) }];
+  const toB = { b: urlOf(b) };
   const a = await startNode('a', { peers: toB, ...options }, handler);
   for (let round = 0; round < failingCalls + 1; round++) {
     const ups = b.recorder.all('peerUp').length;
@@ -125,7 +125,7 @@ async function runScenario(options: Partial<WebSocketTransportOptions>, handler:
       () => expect(a.transport.stats().payloadsReceived).toBe(received + failingCalls),
       polling,
     );
-    a.transport.updatePeers([]);
+    a.transport.updatePeers({});
     await b.recorder.until(() => !b.transport.connected().includes('a'));
     a.transport.updatePeers(toB);
     expect(ups).toBeLessThan(failingCalls + 2);
@@ -287,8 +287,8 @@ it('paces incoming connections until their upgrade, and accepts them although th
     endPacing: fail(),
     runInOrder: vi.fn((_, handle: () => void) => handle()),
   };
-  const b = await startNode('b', { peers: [{ id: 'a', address: 'ws://127.0.0.1:1' }], pacing });
-  await startNode('a', { peers: [{ id: 'b', address: urlOf(b) }] });
+  const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, pacing });
+  await startNode('a', { peers: { b: urlOf(b) } });
   await b.recorder.until(() => b.transport.connected().includes('a'));
   expect((await fetch(urlOf(b).replace('ws', 'http'))).status).toBe(426);
   expect(pacing.paceInput.mock.calls.length).toBeGreaterThan(pacing.endPacing.mock.calls.length);

@@ -141,7 +141,7 @@ async function whenStarted<Answer>(ask: () => Promise<Answer>): Promise<Answer> 
 async function readClusterOfLog(data: string): Promise<Pick<NodeMembers, 'cluster' | 'engine'> | undefined> {
   // Damage and a lock are reported when the node opens the directory.
   const contents = await useWalDirectory(data, readWal).catch(() => undefined);
-  const cluster = contents?.identity.node?.clusterId;
+  const cluster = contents?.identity.node?.cluster;
   const engine = contents?.state.identity?.engine;
   return cluster === undefined || engine === undefined ? undefined : { cluster, engine };
 }

@@ -84,16 +84,16 @@ export async function makeOfflineBackup(options: OfflineBackupOptions): Promise<
       throw new InvalidArgumentError(
         'these disks were never used by an engine, so there is nothing to back up',
       );
-    const clusterOf = ({ contents }: Disk) => contents.identity.node?.clusterId ?? owner.clusterId;
+    const clusterOf = ({ contents }: Disk) => contents.identity.node?.cluster ?? owner.cluster;
     const isForeign = (disk: Disk) =>
-      clusterOf(disk) !== owner.clusterId || epochsDiffer(disk.contents.identity.node?.epoch, owner.epoch);
+      clusterOf(disk) !== owner.cluster || epochsDiffer(disk.contents.identity.node?.epoch, owner.epoch);
     if (disks.some(isForeign))
       throw new InvalidArgumentError(
         `--data: ${directory} contains nodes of several clusters or epochs: keep those of one`,
       );
     const checked = disks.map((each) => checkVotes(each, disks, unreadable));
     const log = committedLog(checked, kind, createMembership([...owner.founders].sort()));
-    const source = { cluster: owner.clusterId ?? 'unknown', engine: kind, createdMs: options.nowMs };
+    const source = { cluster: owner.cluster ?? 'unknown', engine: kind, createdMs: options.nowMs };
     const backup = await backupOf(checked, log, source, names, options.file);
     return { ...backup, unreadable: new Map([...unreadable].map(([id, why]) => [names.inText(id), why])) };
   });

@@ -89,10 +89,10 @@ async function startNodes(folder: string, engine: EngineKind): Promise<readonly 
     ids.map(async (id) => {
       const storage = await openWalDirectory(path.join(folder, id));
       const transport = createWebSocketTransport({
-        clusterId: 'bench',
+        cluster: 'bench',
         id,
         listen: { port: 0 },
-        peers: [],
+        peers: {},
         random: new Random(id),
       });
       const platform = {
@@ -108,7 +108,9 @@ async function startNodes(folder: string, engine: EngineKind): Promise<readonly 
       return { node, storage, transport };
     }),
   );
-  const peers = nodes.map(({ node, transport }) => ({ id: node.id, address: transport.address?.url ?? '' }));
+  const peers = Object.fromEntries(
+    nodes.map(({ node, transport }) => [node.id, transport.address?.url ?? '']),
+  );
   for (const { transport } of nodes) transport.updatePeers(peers);
   return nodes;
 }

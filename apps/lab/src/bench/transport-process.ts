@@ -138,7 +138,7 @@ async function startNode(id: string, peer: string, peerPort: number, onMessage: 
   const transport = createWebSocketTransport({
     id,
     listen: { port: 0 },
-    peers: [{ id: peer, address: `ws://127.0.0.1:${peerPort}` }],
+    peers: { [peer]: `ws://127.0.0.1:${peerPort}` },
   });
   // A refused message is sent again when there is room, so that only delivered messages are counted.
   let refused: Uint8Array | undefined;

@@ -3,7 +3,13 @@
  * handler.
  */
 
-import type { HelloRefusal, HelloRefusalCode, Lane, TransportHandler } from '../contracts/transport.js';
+import type {
+  HelloRefusal,
+  HelloRefusalCode,
+  Lane,
+  Peers,
+  TransportHandler,
+} from '../contracts/transport.js';
 import { InvalidArgumentError, SynodError } from '../errors.js';
 import { type NodeId, parseNodeId } from '../ids.js';
 import { parseBytes, parseFunctions } from './arguments.js';
@@ -27,6 +33,19 @@ export const helloRefusalCodes: readonly HelloRefusalCode[] = [
 
 /** All lanes, from the highest priority to the lowest. */
 export const lanes: readonly Lane[] = ['protocol', 'log', 'request', 'snapshot'];
+
+/**
+ * Checks that `peers` is a record whose keys are node ids. The form of an address depends on the transport, which checks it.
+ *
+ * @throws InvalidArgumentError when it is anything else, such as an array or a `Map`.
+ */
+export function checkPeers(peers: Peers): void {
+  if (Object.prototype.toString.call(peers) !== '[object Object]')
+    throw new InvalidArgumentError(
+      `peers is ${describeValue(peers)}: it must be an object with the address of each node, such as { n1: 'ws://127.0.0.1:7001' }`,
+    );
+  for (const id of Object.keys(peers)) parseNodeId(id, 'peer id');
+}
 
 /**
  * Checks the arguments of `Transport.send`.

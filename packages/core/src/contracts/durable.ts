@@ -159,7 +159,7 @@ export interface NodeIdentity {
    */
   readonly founders: readonly NodeId[];
   /** Name of the cluster, if the transport has one. */
-  readonly clusterId?: string;
+  readonly cluster?: string;
   /** Epoch of the cluster. */
   readonly epoch?: Epoch;
 }

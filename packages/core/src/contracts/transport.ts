@@ -5,6 +5,12 @@
  */
 import type { Epoch, Incarnation, NodeId } from '../ids.js';
 
+/**
+ * The addresses of a cluster's nodes by their ids, such as `{ n1: 'ws://10.0.0.1:7000', n2: 'ws://10.0.0.2:7000' }`. All
+ * nodes can be given the same record.
+ */
+export type Peers = Readonly<Record<NodeId, string>>;
+
 /** A node and its network address. */
 export interface PeerAddress {
   /** The node. */
@@ -112,7 +118,7 @@ export interface Transport {
   /** Maximum length in bytes of a payload that `send` accepts; `Infinity` when there is no limit. Constant. */
   readonly payloadBytesMax: number;
   /** Name of the cluster, if the transport checks one. Recorded in the node's storage and compared at each start. */
-  readonly clusterId?: string;
+  readonly cluster?: string;
   /**
    * Starts listening and connecting.
    *

@@ -23,7 +23,7 @@ export interface MemoryNetworkOptions {
   /** Maximum length in bytes of a payload, at least 1. Default `Infinity`. */
   readonly payloadBytesMax?: number;
   /** Name of the cluster, which the transports report. Default: none. */
-  readonly clusterId?: string;
+  readonly cluster?: string;
 }
 
 /** Counters of a {@link MemoryNetwork}. */
@@ -83,7 +83,7 @@ export class MemoryNetwork {
   readonly #guard: CallbackGuard;
   readonly #laneBytesMax: number;
   readonly #payloadBytesMax: number;
-  readonly #clusterId: string | undefined;
+  readonly #cluster: string | undefined;
   /** The transports that are not closed. */
   readonly #nodes = new Map<NodeId, MemoryNode>();
   /** The links by {@link pair}. After a restart a node has a new transport, and so new links. */
@@ -94,14 +94,14 @@ export class MemoryNetwork {
 
   /** @throws InvalidArgumentError for the first option that is out of range. */
   constructor(options: MemoryNetworkOptions = {}) {
-    parseKnown(options, 'options', ['defer', 'laneBytesMax', 'payloadBytesMax', 'clusterId']);
+    parseKnown(options, 'options', ['defer', 'laneBytesMax', 'payloadBytesMax', 'cluster']);
     const { defer = deferMicrotask, laneBytesMax, payloadBytesMax } = options;
     this.#guard = new CallbackGuard(() => {
       this.#stats.callbackFailures++;
     });
     parseFunction(defer, 'defer');
     this.#defer = (callback) => void this.#guard.run('defer', () => defer(callback));
-    this.#clusterId = options.clusterId;
+    this.#cluster = options.cluster;
     this.#laneBytesMax = parseBytesMax(laneBytesMax ?? 16 * 1024 * 1024, 'laneBytesMax');
     this.#payloadBytesMax = parseBytesMax(payloadBytesMax ?? Number.POSITIVE_INFINITY, 'payloadBytesMax');
   }
@@ -121,7 +121,7 @@ export class MemoryNetwork {
     return {
       local: id,
       payloadBytesMax: this.#payloadBytesMax,
-      ...(this.#clusterId === undefined ? {} : { clusterId: this.#clusterId }),
+      ...(this.#cluster === undefined ? {} : { cluster: this.#cluster }),
       start: async (handler, incarnation) => this.#start(node, handler, incarnation),
       send: (to, payload, lane = 'protocol') => {
         checkPayload(to, payload, lane, this.#payloadBytesMax);

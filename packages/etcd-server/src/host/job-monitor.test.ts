@@ -12,7 +12,7 @@ import { StoreHost } from './store-host.js';
 const patience = { timeout: 20_000 };
 
 async function start() {
-  const network = new MemoryNetwork({ clusterId: 'c', defer: setImmediate });
+  const network = new MemoryNetwork({ cluster: 'c', defer: setImmediate });
   const platform = memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32)));
   const host = new StoreHost({ id: 'n1', settings: parseSettings({}, 'store') });
   const { node, machine, server } = await host.open({ platform });

@@ -16,7 +16,7 @@ test('garbage raises no alarm, live data does, and the alarm ends with the short
       if (held === 'garbage') held = 'nothing';
     },
   };
-  const network = new MemoryNetwork({ clusterId: 'c', defer: setImmediate });
+  const network = new MemoryNetwork({ cluster: 'c', defer: setImmediate });
   const platform = { memory, ...memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32))) };
   const { node, machine, server } = await new StoreHost({
     id: 'n1',

@@ -190,7 +190,7 @@ async function createNodes(
       await storeState(storage, founders, engine, machine, origin);
       for (const [peer, { incarnations }] of storages)
         if (peer !== id) await storage.incarnations.record(peer, incarnations.own);
-      await storage.incarnations.admit({ id, founders, clusterId: cluster, epoch });
+      await storage.incarnations.admit({ id, founders, cluster, epoch });
     }
   } finally {
     for (const storage of storages.values()) await storage.close();

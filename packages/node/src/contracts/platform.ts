@@ -7,7 +7,7 @@ import {
   type MessageCodec,
   type NodeId,
   type NodeStorage,
-  type PeerAddress,
+  type Peers,
   Random,
   type Transport,
 } from '@synod/core';
@@ -91,7 +91,7 @@ export interface PeerNetwork {
   /** Replaces the saved members atomically. */
   saveMembers(members: SavedMembers): Promise<void>;
   /** Replaces the peers of the transport. */
-  updatePeers(peers: readonly PeerAddress[]): void;
+  updatePeers(peers: Peers): void;
   /**
    * Sends a request to the member at an address. The transport need not be started.
    *

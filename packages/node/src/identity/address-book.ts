@@ -240,7 +240,7 @@ export class AddressBook {
   /** Ends all connections for good. */
   disconnect(): void {
     void this.close();
-    this.#platform.network?.updatePeers([]);
+    this.#platform.network?.updatePeers({});
   }
 
   /** Stops the timer, and resolves when no write is in progress. */
@@ -280,7 +280,7 @@ export class AddressBook {
     const leaving = this.#connected.filter((peer) => !peers.some(({ id }) => id === peer.id));
     const connect = (connected: readonly PeerAddress[]) => {
       this.#connected = connected;
-      network.updatePeers(connected);
+      network.updatePeers(Object.fromEntries(connected.map(({ id, address }) => [id, address])));
     };
     connect([...peers, ...leaving]);
     this.#cancel?.();
@@ -294,7 +294,7 @@ export class AddressBook {
     if (network === undefined || this.#founders === undefined || this.#isClosed) return;
     const saved: SavedMembers = {
       id: this.#id,
-      cluster: transport.clusterId ?? '',
+      cluster: transport.cluster ?? '',
       engine: this.#engine,
       founders: this.#founders,
       index: Math.max(this.#index, this.#known.index),

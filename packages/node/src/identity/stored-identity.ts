@@ -36,16 +36,16 @@ export function nodeIdentityOf(
   founders: readonly NodeId[],
   { storage, transport }: Platform,
 ): NodeIdentity {
-  const { local, clusterId } = transport;
+  const { local, cluster } = transport;
   if (local !== id)
     throw new InvalidArgumentError(`the transport has the id ${local}: use a transport with the id ${id}`);
-  const identity = { id, founders: [...founders].sort(), ...(clusterId === undefined ? {} : { clusterId }) };
+  const identity = { id, founders: [...founders].sort(), ...(cluster === undefined ? {} : { cluster }) };
   const recorded = storage.incarnations.identity;
   const seeded = storage.incarnations.marks?.get(seededEpochMark);
   if (recorded === undefined) return seeded === undefined ? identity : { ...identity, epoch: seeded };
   if (recorded.id !== id) throw new IdentityMismatchError('id', recorded.id, id);
-  if (recorded.clusterId !== undefined && clusterId !== undefined && clusterId !== recorded.clusterId)
-    throw new IdentityMismatchError('clusterId', recorded.clusterId, clusterId);
+  if (recorded.cluster !== undefined && cluster !== undefined && cluster !== recorded.cluster)
+    throw new IdentityMismatchError('cluster', recorded.cluster, cluster);
   if (listOf(founders) !== listOf(recorded.founders))
     throw new IdentityMismatchError('founders', listOf(recorded.founders), listOf(founders));
   return { ...identity, epoch: recorded.epoch ?? foundedEpoch };

@@ -86,7 +86,7 @@ function requestOf(
     id,
     incarnation,
     urls: addresses.own,
-    cluster: platform.transport.clusterId ?? '',
+    cluster: platform.transport.cluster ?? '',
     engine,
     founders: identity?.founders,
     epoch: running?.epoch ?? identity?.epoch,

@@ -163,7 +163,7 @@ export class MemberService {
     const { transport, driver, incarnations } = this.#deps;
     const { membership, membershipIndex = 0, leader } = driver.status();
     return {
-      cluster: transport.clusterId ?? '',
+      cluster: transport.cluster ?? '',
       engine: this.#deps.engineKind,
       founders: incarnations.identity.founders,
       epoch: incarnations.identity.epoch,

@@ -72,7 +72,7 @@ function adviceOnIdentity(
       `${spell('id')} is ${given}, but ${directory} is the directory of ${recorded}: directories were swapped or copied. ` +
       `Set ${spell('directory')} to the directory of ${given}`
     );
-  if (option === 'clusterId')
+  if (option === 'cluster')
     return (
       `${spell('cluster')} is ${given}, but ${directory} belongs to cluster ${recorded}: ${restore('cluster')}, ` +
       `or set ${spell('directory')} to the directory of a node of ${given}, or to an empty directory to join it`

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { BlockList, isIP } from 'node:net';
 import { resolve } from 'node:path';
-import { InvalidArgumentError, type NodeId, type PeerAddress, Random, SynodError } from '@synod/core';
+import { InvalidArgumentError, type NodeId, Random, SynodError } from '@synod/core';
 import { describeValue, parseKnown } from '@synod/core/toolkit';
 import { openWalDirectory, processTable, type WalStorage } from '@synod/storage-wal';
 import {
@@ -151,10 +151,10 @@ export async function openSystemPlatform(
   const tls = loaded && withoutSource(loaded);
   const route = new JoinRoute(options);
   const transport = createWebSocketTransport({
-    clusterId: cluster,
+    cluster,
     id,
     listen,
-    peers: [],
+    peers: {},
     reconnect: { capMs: reconnectMsMax },
     pacing: { paceInput: paceHandshake, endPacing, runInOrder },
     onRequest: (request, response, certificateNames) =>
@@ -171,7 +171,7 @@ export async function openSystemPlatform(
   const { directory, storage, savedMembers } = await limitTask(task, callLimits, (signal) =>
     openDirectory(options, (event) => listener(event), signal),
   );
-  let peers: readonly PeerAddress[] = [];
+  let addresses = new Map<NodeId, string>();
   const network: PeerNetwork = {
     get address() {
       const url =
@@ -184,7 +184,7 @@ export async function openSystemPlatform(
     saveMembers: (members) => writeMemberFile(directory, members),
     updatePeers: (updated) => {
       transport.updatePeers(updated);
-      peers = updated;
+      addresses = new Map(Object.entries(updated));
     },
     askToJoin: (address, request, signal) => askToJoin(address, request, { token, tls }, signal),
     onJoin: (answer) => {
@@ -207,7 +207,7 @@ export async function openSystemPlatform(
     memory: processMemory(),
     processes: processTable,
     isUnprotected: exposed !== undefined,
-    addressOf: (peer) => peers.find(({ id }) => id === peer)?.address,
+    addressOf: (peer) => addresses.get(peer),
     onEvent: (given) => {
       listener = given;
       for (const event of early.splice(0)) given(event);

@@ -7,7 +7,7 @@ const own = '0123456789abcdef0123456789abcdef';
 describe('the identity file', () => {
   it('contains the node that owns the storage, with and without a cluster id', () => {
     const peers = new Map([['n2', own]]);
-    for (const cluster of [{}, { clusterId: 'orders' }, { epoch: '1-0123456789abcdef' }]) {
+    for (const cluster of [{}, { cluster: 'orders' }, { epoch: '1-0123456789abcdef' }]) {
       const identity = { own, admitted: true, peers, node: { id: 'n1', founders: ['n1', 'n2'], ...cluster } };
       expect(decodeIdentity(encodeIdentity(identity))).toEqual(identity);
     }

@@ -78,7 +78,7 @@ function writeNode(writer: ByteWriter, node: NodeIdentity | undefined): void {
   writer.string(node.id);
   writer.varint(node.founders.length);
   for (const founder of node.founders) writer.string(founder);
-  writer.string(node.clusterId ?? '');
+  writer.string(node.cluster ?? '');
   if (node.epoch !== undefined) writer.string(node.epoch);
 }
 
@@ -87,9 +87,9 @@ function readNode(reader: ByteReader): NodeIdentity | undefined {
   const id = readNodeId(reader);
   const count = reader.count(membersMax, 'founders');
   const founders = Array.from({ length: count }, () => readNodeId(reader));
-  const clusterId = reader.string();
+  const cluster = reader.string();
   const epoch = reader.remaining === 0 ? {} : { epoch: reader.string() };
-  return { id, founders, ...(clusterId === '' ? {} : { clusterId }), ...epoch };
+  return { id, founders, ...(cluster === '' ? {} : { cluster }), ...epoch };
 }
 
 function readIdentity(reader: ByteReader): Identity {

@@ -22,7 +22,7 @@ export class Monitoring extends NodeObserver {
   ) {
     super({
       id,
-      cluster: platform.transport.clusterId ?? '',
+      cluster: platform.transport.cluster ?? '',
       version: String(version),
       code: createHash('sha256')
         .update(Object.entries(commands as object).join())

@@ -388,7 +388,7 @@ const registerCases: StorageCases = {
 const someIdentity: NodeIdentity = {
   id: 'n1',
   founders: ['n1', 'n2', 'n3'],
-  clusterId: 'orders',
+  cluster: 'orders',
   epoch: '1-0123456789abcdef',
 };
 

@@ -124,7 +124,7 @@ export class PeerLink {
         const reason =
           this.lastFailure ??
           (this.dials ? 'no answer' : `${peer} opens the connection, as it has the smaller id`);
-        const message = `not connected to ${peer} after ${timeoutMs} ms (${reason}): check that it runs, with the same peers, clusterId and token`;
+        const message = `not connected to ${peer} after ${timeoutMs} ms (${reason}): check that it runs, with the same peers, cluster and token`;
         settle(definiteFailure('NOT_CONNECTED', message));
       });
       const stopListening = onAbort(signal, cancel);

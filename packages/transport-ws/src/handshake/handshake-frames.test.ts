@@ -13,7 +13,7 @@ import {
 
 const hello: Hello = {
   versions: { least: 1, greatest: 3 },
-  clusterId: 'örders',
+  cluster: 'örders',
   id: 'n1',
   wantedId: 'n2',
   incarnation: '0123456789abcdef0123456789abcdef',
@@ -69,7 +69,7 @@ describe('handshake frames', () => {
   });
 
   it('fit into 1 KiB, even with the longest ids, cluster id and reason', () => {
-    const longest = { ...hello, clusterId: 'c'.repeat(128), id: 'i'.repeat(64), wantedId: 'w'.repeat(64) };
+    const longest = { ...hello, cluster: 'c'.repeat(128), id: 'i'.repeat(64), wantedId: 'w'.repeat(64) };
     expect(openHandshakeFrame(sealHello(longest))).toEqual({ type: 'hello', hello: longest });
     const frame = sealRefusal({ code: 'VERSION_MISMATCH', reason: '語'.repeat(10_000) });
     expect(openHandshakeFrame(frame)).toMatchObject({ refusal: { reason: '語'.repeat(250) } });

@@ -37,7 +37,7 @@ export const frameKind = { hello: 1, welcome: 2, refuse: 3, batch: 4, proof: 5 }
 export const handshakeFrameBytesMax = 1024;
 
 /** Maximum length of a cluster id in UTF-8, in bytes. */
-export const clusterIdBytesMax = 128;
+export const clusterBytesMax = 128;
 
 /** Length of a nonce, in bytes. */
 export const nonceBytes = 32;
@@ -67,7 +67,7 @@ export interface Hello extends HelloDetails {
   /** Versions that the node supports. */
   readonly versions: VersionRange;
   /** Cluster of the node. */
-  readonly clusterId: string;
+  readonly cluster: string;
   /** Id of the node. */
   readonly id: NodeId;
   /** Id of the node that the sender wants to reach. */
@@ -99,7 +99,7 @@ export function sealHello(hello: Hello): Uint8Array {
     writer.u8(frameKind.hello);
     writer.varint(hello.versions.least);
     writer.varint(hello.versions.greatest);
-    writer.string(hello.clusterId);
+    writer.string(hello.cluster);
     writer.string(hello.id);
     writer.string(hello.wantedId);
     writer.string(hello.incarnation);
@@ -181,7 +181,7 @@ export function printable(text: string): string {
 function readHello(reader: ByteReader): Hello {
   const least = reader.varint();
   const greatest = reader.varint();
-  const clusterId = reader.string();
+  const cluster = reader.string();
   const id = reader.string();
   const wantedId = reader.string();
   const incarnation = reader.string();
@@ -196,7 +196,7 @@ function readHello(reader: ByteReader): Hello {
       `the nonce of the hello has ${nonce.length} bytes: it must have ${nonceBytes}, or be empty`,
     );
   const details = { ...(epoch && { epoch }), ...(address && { address }) };
-  return { versions: { least, greatest }, clusterId, id, wantedId, incarnation, nonce, ...details };
+  return { versions: { least, greatest }, cluster, id, wantedId, incarnation, nonce, ...details };
 }
 
 /** Returns a detail of a hello as at most 250 printable ASCII characters, so that the hello fits into its frame. */

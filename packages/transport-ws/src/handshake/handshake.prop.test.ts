@@ -9,7 +9,7 @@ const incarnation = '0'.repeat(32);
 const nonce = new Uint8Array(0);
 const listener: HandshakeTerms = {
   role: 'listener',
-  clusterId: 'c',
+  cluster: 'c',
   id: 'b',
   incarnation,
   isKnown: (id) => id === 'a',
@@ -198,7 +198,7 @@ describe('two versions', () => {
     const b = new Handshake(listener);
     const old = {
       versions: { least: 1, greatest: 1 },
-      clusterId: 'c',
+      cluster: 'c',
       id: 'a',
       wantedId: 'b',
       incarnation,
@@ -220,7 +220,7 @@ describe('two versions', () => {
     });
     const old = {
       versions: { least: 1, greatest: 1 },
-      clusterId: 'c',
+      cluster: 'c',
       id: 'a',
       wantedId: 'b',
       incarnation,
@@ -239,7 +239,7 @@ describe('a handshake with arbitrary bytes', () => {
         sealRefusal({ code: 'WRONG_NODE', reason: 'x' }),
         sealHello({
           versions: { least: 1, greatest: 1 },
-          clusterId: 'c',
+          cluster: 'c',
           id: 'a',
           wantedId: 'b',
           incarnation,
@@ -247,7 +247,7 @@ describe('a handshake with arbitrary bytes', () => {
         }),
         sealHello({
           versions: { least: 1, greatest: 1 },
-          clusterId: 'd',
+          cluster: 'd',
           id: 'a',
           wantedId: 'b',
           incarnation,
@@ -275,7 +275,7 @@ describe('a handshake with arbitrary bytes', () => {
   it('refuses a hello with any flipped bit', () => {
     const hello = sealHello({
       versions: { least: 1, greatest: 1 },
-      clusterId: 'c',
+      cluster: 'c',
       id: 'a',
       wantedId: 'b',
       incarnation,

@@ -57,7 +57,7 @@ export interface HandshakeTerms {
   /** This end. */
   readonly role: HandshakeRole;
   /** This node's cluster. */
-  readonly clusterId: string;
+  readonly cluster: string;
   /** This node. */
   readonly id: NodeId;
   /** This node's incarnation. */
@@ -253,12 +253,12 @@ export class Handshake {
   }
 
   #hello(wantedId: NodeId): Uint8Array {
-    const { clusterId, id, incarnation, authentication, details } = this.#terms;
+    const { cluster, id, incarnation, authentication, details } = this.#terms;
     const { epoch, address } = details?.() ?? {};
     const nonce = authentication?.nonce ?? noNonce;
     this.#sentHello = sealHello({
       versions: supportedVersions,
-      clusterId,
+      cluster,
       id,
       wantedId,
       incarnation,
@@ -279,10 +279,10 @@ function checkHello(hello: Hello, terms: HandshakeTerms): HelloRefusal | undefin
       reason: `${terms.id} supports transport versions ${least} to ${greatest}, ${hello.id} supports ${hello.versions.least} to ${hello.versions.greatest}: upgrade the older one`,
     };
   }
-  if (hello.clusterId !== terms.clusterId) {
+  if (hello.cluster !== terms.cluster) {
     return {
       code: 'WRONG_CLUSTER',
-      reason: `${terms.id} belongs to cluster "${printable(terms.clusterId)}", ${hello.id} to "${printable(hello.clusterId)}": configure the same cluster id on both, or correct the addresses`,
+      reason: `${terms.id} belongs to cluster "${printable(terms.cluster)}", ${hello.id} to "${printable(hello.cluster)}": configure the same cluster name on both, or correct the addresses`,
     };
   }
   const other = terms.role === 'dialer' ? checkListener(hello, terms) : checkDialer(hello, terms);

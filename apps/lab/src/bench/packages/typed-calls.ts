@@ -58,7 +58,7 @@ async function connectBirpc(createBirpc: CreateBirpc, closed: AbortSignal): Prom
 
 async function connectTransports(closed: AbortSignal): Promise<() => Promise<unknown>> {
   const port = await reservePorts(2);
-  const peers = ['a', 'b'].map((id, at) => ({ id, address: `ws://127.0.0.1:${port + at}` }));
+  const peers = { a: `ws://127.0.0.1:${port}`, b: `ws://127.0.0.1:${port + 1}` };
   const a = createWebSocketTransport({ id: 'a', peers });
   const b = createWebSocketTransport({ id: 'b', peers });
   typedCalls(b, methods);

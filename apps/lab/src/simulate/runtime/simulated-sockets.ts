@@ -31,9 +31,9 @@ export function onSimulatedSockets(create: typeof createSocketTransport): Runtim
     const { network, nodes, clock, random, report } = environment;
     return create(
       {
-        clusterId: 'simulation',
+        cluster: 'simulation',
         id: network.local,
-        peers: nodes.map((id) => ({ id, address: `ws://${id}` })),
+        peers: Object.fromEntries(nodes.map((id) => [id, `ws://${id}`])),
         clock,
         random,
         heartbeatMs: 400,
