@@ -13,7 +13,7 @@ import {
   parseNodeId,
   timerDelayMsMax,
 } from '@synod/core/toolkit';
-import { Callbacks, type CallHandler, guardClock, platformClock } from './callbacks.js';
+import { Callbacks, type CallHandler, platformClock } from './callbacks.js';
 import type { TransportEvent } from './events.js';
 import { clusterBytesMax, handshakeFrameBytesMax } from './handshake/handshake-frames.js';
 import type { TransportTls } from './handshake/transport-tls.js';
@@ -170,7 +170,7 @@ export interface WebSocketTransportOptions {
    * Default: a randomly seeded source.
    */
   readonly random?: Random;
-  /** The clock. Default: the platform's clock. */
+  /** The clock. It must be monotonic, and must not throw. Default: the platform's clock. */
   readonly clock?: Clock;
   /** Limits that differ from the defaults. */
   readonly limits?: Partial<TransportLimits>;
@@ -229,7 +229,7 @@ const bytesMax = 2 ** 30;
  */
 export function parseOptions(options: WebSocketTransportOptions): TransportSettings {
   parseKnown(options, 'options', [...portableOptionNames, 'listen', 'token', 'tls', 'onRequest', 'pacing']);
-  const { cluster = 'synod', clock, listen, reconnect = {}, limits = {} } = options;
+  const { cluster = 'synod', clock = platformClock, listen, reconnect = {}, limits = {} } = options;
   const callbacks = new Callbacks(options.onEvent);
   parseKnown(reconnect, 'reconnect', ['baseMs', 'capMs']);
   const baseMs = parseInteger(reconnect.baseMs ?? 50, 'reconnect.baseMs', 1, timerDelayMsMax);
@@ -240,7 +240,7 @@ export function parseOptions(options: WebSocketTransportOptions): TransportSetti
     id: parseNodeId(options.id, 'id'),
     listen: parseListen(listen === undefined ? listenAtOwnAddress(options) : listen),
     random: parseFunctions(random, 'random', ['fork', 'float']),
-    clock: clock === undefined ? platformClock : guardClock(clock, callbacks),
+    clock: parseFunctions(clock, 'clock', ['now', 'after']),
     limits: parseLimits(parseKnown(limits, 'limits', Object.keys(defaultTransportLimits))),
     heartbeatMs: parseInteger(options.heartbeatMs ?? 1000, 'heartbeatMs', 1, timerDelayMsMax),
     reconnect: { baseMs, capMs: parseInteger(capMs, 'reconnect.capMs', baseMs, timerDelayMsMax) },

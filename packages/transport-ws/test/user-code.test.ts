@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { type Clock, Random, type TransportHandler } from '@synod/core';
+import type { TransportHandler } from '@synod/core';
 import { eventually } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { WebSocketTransportOptions } from '../src/index.js';
@@ -14,7 +14,7 @@ afterEach(closeNodes);
 
 type AnyFunction = (...args: never[]) => unknown;
 
-/** Paths of all functions in an object and its nested objects, such as `clock.now`. */
+/** Paths of all functions in an object and its nested objects, such as `pacing.paceInput`. */
 type FunctionPath<Type, Prefix extends string = ''> = {
   [Name in keyof Type & string]-?: NonNullable<Type[Name]> extends AnyFunction
     ? `${Prefix}${Name}`
@@ -23,8 +23,10 @@ type FunctionPath<Type, Prefix extends string = ''> = {
       : FunctionPath<NonNullable<Type[Name]>, `${Prefix}${Name}.`>;
 }[keyof Type & string];
 
-/** Whether a transport calls the function. */
-const optionCallbacks: Readonly<Record<FunctionPath<WebSocketTransportOptions>, boolean>> = {
+/** Whether a transport calls the function. The clock and the random source are trusted. */
+const optionCallbacks: Readonly<
+  Record<FunctionPath<Omit<WebSocketTransportOptions, 'clock' | 'random'>>, boolean>
+> = {
   onEvent: true,
   // Only for HTTP requests, which the scenario does not make.
   onRequest: false,
@@ -34,17 +36,6 @@ const optionCallbacks: Readonly<Record<FunctionPath<WebSocketTransportOptions>, 
   'pacing.runInOrder': false,
   // Only with TLS: see tls.test.ts.
   'tls.acceptsCertificate': false,
-  'clock.now': true,
-  'clock.after': true,
-  'random.fork': true,
-  'random.float': true,
-  'random.uint32': false,
-  'random.uint48': false,
-  'random.integer': false,
-  'random.chance': false,
-  'random.clone': false,
-  'random.state': false,
-  'random.visitFields': false,
 };
 const handlerCallbacks: Readonly<Record<Exclude<keyof TransportHandler, 'helloDetails'>, true>> = {
   admit: true,
@@ -133,22 +124,7 @@ async function runScenario(options: Partial<WebSocketTransportOptions>, handler:
   return a.transport.stats();
 }
 
-function workingOptions() {
-  const clock: Clock = {
-    now: () => performance.now(),
-    after(delayMs, callback) {
-      const timer = setTimeout(callback, delayMs);
-      return () => clearTimeout(timer);
-    },
-  };
-  const random = new Random(1);
-  Object.assign(random, { fork: () => random, float: () => Math.random() });
-  return { onEvent: () => {}, clock, random };
-}
-
-function calledOptions(isCalled: boolean): readonly string[] {
-  return Object.entries(optionCallbacks).flatMap(([path, called]) => (called === isCalled ? [path] : []));
-}
+const calledOptions = Object.entries(optionCallbacks).flatMap(([path, isCalled]) => (isCalled ? [path] : []));
 
 /** Returns the object that a function belongs to, and its name there. */
 function memberAt(options: object, path: string): [owner: object, name: string] {
@@ -178,10 +154,10 @@ describe('a transport keeps working and reports the failure when', () => {
     await Promise.all(trials);
   });
 
-  it.each(calledOptions(true))('%s fails', async (path) => {
+  it.each(calledOptions)('%s fails', async (path) => {
     const warn = vi.spyOn(process, 'emitWarning').mockReturnValue(undefined);
     const trials = Object.entries(faults).map(async ([how, fault]) => {
-      const options = workingOptions();
+      const options = { onEvent: () => {} };
       const calls = injectFault(...memberAt(options, path), fault);
       const stats = await runScenario(options, handlerOf(new CallRecorder()));
       expect(calls()).toBeGreaterThan(0);
@@ -190,15 +166,6 @@ describe('a transport keeps working and reports the failure when', () => {
     await Promise.all(trials);
     // If the listener itself fails, there is a process warning.
     if (path === 'onEvent') expect(warn).toHaveBeenCalled();
-  });
-
-  it('unused functions are missing', async () => {
-    const options = workingOptions();
-    for (const path of calledOptions(false)) {
-      const [owner, name] = memberAt(options, path);
-      Object.defineProperty(owner, name, { value: undefined });
-    }
-    expect((await runScenario(options, handlerOf(new CallRecorder()))).callbackFailures).toBe(0);
   });
 });
 

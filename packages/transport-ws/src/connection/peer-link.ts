@@ -13,7 +13,6 @@ import {
   SynodError,
 } from '@synod/core';
 import { onAbort } from '@synod/core/toolkit';
-import { jitterOf } from '../callbacks.js';
 import { definiteFailure, notStartedFailure } from '../calls/exchange-error.js';
 import type { Failure } from '../calls/exchange-items.js';
 import type { DropReason } from '../events.js';
@@ -81,9 +80,9 @@ export class PeerLink {
     this.#address = address;
     this.#settings = settings;
     this.#owner = owner;
-    const { id, random, callbacks } = settings;
+    const jitter = settings.random.fork(`reconnect ${settings.id} ${peer}`);
     const { baseMs, capMs } = settings.reconnect;
-    this.#backoff = new Backoff(baseMs, capMs, jitterOf(random, `reconnect ${id} ${peer}`, callbacks));
+    this.#backoff = new Backoff(baseMs, capMs, () => jitter.float());
   }
 
   /** Returns the current state of the peer. */
