@@ -11,22 +11,22 @@ export interface Endpoint {
   /** Unique name within the set; not empty. State is kept under this id when the set is replaced. */
   readonly id: string;
   /**
-   * Share of the requests relative to the weights of the other endpoints: {@link weightLeast} to {@link weightMost}, or
+   * Share of the requests relative to the weights of the other endpoints: {@link weightMin} to {@link weightMax}, or
    * 0 to drain the endpoint (no new picks). Default 1. Leave it out while the weight is unknown.
    */
   readonly weight?: number;
-  /** Tier, from 0 (preferred) to {@link priorityMost}. Default 0. Used by the default strategy and by `PriorityTiers`. */
+  /** Tier, from 0 (preferred) to {@link priorityMax}. Default 0. Used by the default strategy and by `PriorityTiers`. */
   readonly priority?: number;
 }
 
 /** Smallest weight of an endpoint that gets requests. */
-export const weightLeast = 1e-6;
+export const weightMin = 1e-6;
 
 /** Largest weight. With this limit, sums over a million endpoints still have negligible rounding errors. */
-export const weightMost = 1e6;
+export const weightMax = 1e6;
 
 /** Largest priority value. */
-export const priorityMost = 127;
+export const priorityMax = 127;
 
 /**
  * Number of an endpoint within its balancer, from 0. It is reused only after the endpoint has left the set and its last
@@ -71,12 +71,12 @@ export function checkEndpoints<E extends Endpoint>(endpoints: readonly E[]): Map
       throw new InvalidArgumentError(`endpoint id ${describeValue(id)} is used twice: ids must be unique`);
     if (weight !== undefined && !isWeight(weight)) {
       throw new InvalidArgumentError(
-        `weight of endpoint ${describeValue(id)} is ${describeValue(weight)}: it must be 0 (no new picks) or a number from ${weightLeast} to ${weightMost}`,
+        `weight of endpoint ${describeValue(id)} is ${describeValue(weight)}: it must be 0 (no new picks) or a number from ${weightMin} to ${weightMax}`,
       );
     }
     if (priority !== undefined && !isPriority(priority)) {
       throw new InvalidArgumentError(
-        `priority of endpoint ${describeValue(id)} is ${describeValue(priority)}: it must be a whole number from 0 to ${priorityMost}`,
+        `priority of endpoint ${describeValue(id)} is ${describeValue(priority)}: it must be a whole number from 0 to ${priorityMax}`,
       );
     }
     byId.set(id, endpoint);
@@ -85,9 +85,9 @@ export function checkEndpoints<E extends Endpoint>(endpoints: readonly E[]): Map
 }
 
 function isWeight(weight: unknown): boolean {
-  return weight === 0 || isNumber(weight, weightLeast, weightMost);
+  return weight === 0 || isNumber(weight, weightMin, weightMax);
 }
 
 function isPriority(priority: unknown): boolean {
-  return Number.isInteger(priority) && isNumber(priority, 0, priorityMost);
+  return Number.isInteger(priority) && isNumber(priority, 0, priorityMax);
 }

@@ -31,10 +31,10 @@ export {
   type Endpoint,
   type EndpointStatus,
   noSlot,
-  priorityMost,
+  priorityMax,
   type Slot,
-  weightLeast,
-  weightMost,
+  weightMax,
+  weightMin,
 } from './endpoint.js';
 export { ActiveChecks, type ActiveChecksOptions } from './health/active-checks.js';
 export { EndpointHealth, type EndpointHealthStatus } from './health/endpoint-health.js';

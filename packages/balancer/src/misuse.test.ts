@@ -1,6 +1,6 @@
 /** Tests misuse by callers: clocks that are set back, callbacks that throw, and values of wrong types. */
 import { Random } from '@synod/core';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Balancer, type BalancerOptions } from './balancer.js';
 import type { Endpoint } from './endpoint.js';
 import { ActiveChecks } from './health/active-checks.js';
@@ -72,7 +72,8 @@ describe('callbacks that throw', () => {
   it.each([
     ['throws', () => untyped<void>(JSON.parse('{'))],
     ['is async and rejects', async () => await Promise.reject(new Error('rejected'))],
-  ])('a listener that %s has no effect', async (_, onEvent) => {
+  ])('a listener that %s causes one warning, and has no other effect', async (_, onEvent) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const health = new EndpointHealth({ ejection: { consecutiveFailures: 1 }, onEvent });
     const balancer = new Balancer({ endpoints, strategy: new RoundRobin({ random }), health });
     end(balancer, 0, 'failure');
@@ -82,8 +83,13 @@ describe('callbacks that throw', () => {
         .map(({ state }) => state)
         .sort(),
     ).toEqual(['ejected', 'fit']);
+    end(balancer, 0, 'failure');
     // An unhandled rejection would fail this test run.
     await new Promise((resolve) => setTimeout(resolve));
+    expect(warn).toHaveBeenCalledExactlyOnceWith(
+      expect.stringContaining('onEvent of EndpointHealth threw'),
+      expect.anything(),
+    );
   });
 
   it('leave no request in flight', () => {
@@ -156,8 +162,8 @@ describe('values of the wrong type', () => {
     ['did you mean ejectionMs', () => new EndpointHealth(untyped({ ejection: { ejectMs: 1 } }))],
     ['did you mean windowMs', () => new EndpointHealth(untyped({ slowStart: { window: 1 } }))],
     [
-      'did you mean requestsLeast',
-      () => new EndpointHealth(untyped({ ejection: { successRate: { requestLeast: 1 } } })),
+      'did you mean requestsMin',
+      () => new EndpointHealth(untyped({ ejection: { successRate: { requestMin: 1 } } })),
     ],
     ['context is undefined', () => balancer.pick(untyped(undefined))],
     ['pick is an object', () => balancer.done(untyped({ type: 'none' }), { result: 'success', nowMs: 0 })],
@@ -171,7 +177,7 @@ describe('values of the wrong type', () => {
     ['healthy is undefined', () => new EndpointHealth().mark('a', untyped(undefined))],
     ['freePerSecond is "10"', () => new RetryBudget(untyped({ freePerSecond: '10' }))],
     ['budget is undefined', () => new Hedging(untyped({}))],
-    ['waitLeastMs is 2147483648', () => new Hedging({ budget, waitLeastMs: 2 ** 31 })],
+    ['waitMsMin is 2147483648', () => new Hedging({ budget, waitMsMin: 2 ** 31 })],
     ['intervalMs is 2147483648', () => new ActiveChecks({ random, intervalMs: 2 ** 31 })],
   ])('%s', (message, call) => {
     expect(call).toThrow(message);
@@ -197,7 +203,7 @@ describe('values of the wrong type', () => {
   });
 
   it('delays are limited to what timers support', () => {
-    const hedging = new Hedging({ budget, samplesLeast: 1 });
+    const hedging = new Hedging({ budget, samplesMin: 1 });
     hedging.answered(1e12);
     expect(hedging.waitMs).toBe(2 ** 31 - 1);
   });

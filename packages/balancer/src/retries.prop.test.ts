@@ -55,7 +55,7 @@ describe('a retry budget', () => {
 
 describe('hedging', () => {
   it('waits for the 95th percentile of recent latencies, once there are enough samples', () => {
-    const hedging = new Hedging({ budget: new RetryBudget(), samplesLeast: 100 });
+    const hedging = new Hedging({ budget: new RetryBudget(), samplesMin: 100 });
     for (let latencyMs = 1; latencyMs < 100; latencyMs++) hedging.answered(latencyMs);
     expect(hedging.waitMs).toBeUndefined();
     expect(hedging.tryHedge(0)).toBe(false);
@@ -69,7 +69,7 @@ describe('hedging', () => {
 
   it('sends no more requests than its budget allows', () => {
     const budget = new RetryBudget({ freePerSecond: 0 });
-    const hedging = new Hedging({ budget, samplesLeast: 1 });
+    const hedging = new Hedging({ budget, samplesMin: 1 });
     hedging.answered(10);
     let hedges = 0;
     for (let request = 0; request < 1_000; request++) {
@@ -82,6 +82,6 @@ describe('hedging', () => {
   it('rejects invalid options', () => {
     const budget = new RetryBudget();
     expect(() => new Hedging({ budget, quantile: 1 })).toThrow('quantile is 1');
-    expect(() => new Hedging({ budget, samples: 10, samplesLeast: 20 })).toThrow('samplesLeast is 20');
+    expect(() => new Hedging({ budget, samples: 10, samplesMin: 20 })).toThrow('samplesMin is 20');
   });
 });

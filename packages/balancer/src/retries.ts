@@ -120,9 +120,9 @@ export interface HedgingOptions {
   /** Number of recent latencies from which the quantile is computed. Default 512. */
   readonly samples?: number;
   /** Number of latencies required before the first hedge. Default 32. */
-  readonly samplesLeast?: number;
+  readonly samplesMin?: number;
   /** Minimum delay before a hedge, in milliseconds, up to 2^31 - 1. Default 1. */
-  readonly waitLeastMs?: number;
+  readonly waitMsMin?: number;
 }
 
 /** Number of new latencies after which the quantile is computed again. */
@@ -146,8 +146,8 @@ const samplesPerUpdate = 16;
 export class Hedging {
   readonly #budget: RetryBudget;
   readonly #quantile: number;
-  readonly #samplesLeast: number;
-  readonly #waitLeastMs: number;
+  readonly #samplesMin: number;
+  readonly #waitMsMin: number;
   readonly #latencies: Float64Array;
   #known = 0;
   #next = 0;
@@ -156,21 +156,21 @@ export class Hedging {
 
   /** @throws InvalidArgumentError that names the first option that is out of range. */
   constructor(options: HedgingOptions) {
-    parseKnown(options, 'options', ['budget', 'quantile', 'samples', 'samplesLeast', 'waitLeastMs']);
-    const { budget, quantile = 0.95, samples = 512, samplesLeast = 32, waitLeastMs = 1 } = options;
+    parseKnown(options, 'options', ['budget', 'quantile', 'samples', 'samplesMin', 'waitMsMin']);
+    const { budget, quantile = 0.95, samples = 512, samplesMin = 32, waitMsMin = 1 } = options;
     if (!isNumber(quantile, Number.MIN_VALUE, 1 - Number.EPSILON / 2))
       throw new InvalidArgumentError(
         `quantile is ${describeValue(quantile)}: it must be a number above 0 and below 1`,
       );
     parseInteger(samples, 'samples', 1);
-    this.#samplesLeast = parseInteger(samplesLeast, 'samplesLeast', 1);
-    if (samplesLeast > samples)
+    this.#samplesMin = parseInteger(samplesMin, 'samplesMin', 1);
+    if (samplesMin > samples)
       throw new InvalidArgumentError(
-        `samplesLeast is ${samplesLeast}: it must be at most samples, which is ${samples}`,
+        `samplesMin is ${samplesMin}: it must be at most samples, which is ${samples}`,
       );
     this.#budget = parseFunctions(budget, 'budget', ['tryRetry']);
     this.#quantile = quantile;
-    this.#waitLeastMs = checkDelay('waitLeastMs', waitLeastMs);
+    this.#waitMsMin = checkDelay('waitMsMin', waitMsMin);
     this.#latencies = new Float64Array(samples);
   }
 
@@ -194,12 +194,12 @@ export class Hedging {
     this.#next = (this.#next + 1) % this.#latencies.length;
     this.#known = Math.min(this.#known + 1, this.#latencies.length);
     this.#sinceUpdate++;
-    if (this.#known < this.#samplesLeast) return;
+    if (this.#known < this.#samplesMin) return;
     if (this.#waitMs !== undefined && this.#sinceUpdate < samplesPerUpdate) return;
     this.#sinceUpdate = 0;
     const sorted = this.#latencies.slice(0, this.#known).sort();
     const position = Math.min(this.#known - 1, Math.ceil(this.#quantile * this.#known) - 1);
-    this.#waitMs = Math.min(timerDelayMsMax, Math.max(this.#waitLeastMs, sorted[position] ?? 0));
+    this.#waitMs = Math.min(timerDelayMsMax, Math.max(this.#waitMsMin, sorted[position] ?? 0));
   }
 
   /**

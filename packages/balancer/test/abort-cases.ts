@@ -11,7 +11,7 @@ const summaryOf = (error: unknown) =>
  * Returns how many failures of the server a case may cause. A timeout is one if it occurs between the connection and the
  * status line, which depends on the load of the machine.
  */
-export const failuresMostOf = (name: string): number => Number(name.startsWith('by a timeout signal'));
+export const failuresMaxOf = (name: string): number => Number(name.startsWith('by a timeout signal'));
 
 /** Signals that abort before, during and after a request. */
 export const abortCases: Readonly<Record<string, FetchCase>> = {

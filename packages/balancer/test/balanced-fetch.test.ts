@@ -190,7 +190,7 @@ describe('servers', () => {
 });
 
 it('hedging sends a slow request to a second server, uses its response, and cancels the first attempt', async () => {
-  const hedging = new Hedging({ budget: new RetryBudget(), samplesLeast: 4, waitLeastMs: 30 });
+  const hedging = new Hedging({ budget: new RetryBudget(), samplesMin: 4, waitMsMin: 30 });
   const client = await clientOf(2, { hedging });
   for (let request = 0; request < 4; request++) await (await client('/')).text();
   expect(hedging.waitMs).toBeGreaterThanOrEqual(30);

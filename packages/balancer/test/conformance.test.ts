@@ -4,7 +4,7 @@ import { getEventListeners } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type BalancedFetchOptions, balancedFetch } from '../src/fetch/index.js';
 import { EndpointHealth } from '../src/index.js';
-import { abortCases, failuresMostOf } from './abort-cases.js';
+import { abortCases, failuresMaxOf } from './abort-cases.js';
 import { collectUntil } from './collect-garbage.js';
 import { EchoServer } from './echo-server.js';
 import {
@@ -65,14 +65,14 @@ describe('invalid arguments are not sent and do not count as failures of the ser
 
 describe('an abort counts as a failure of the server only if it is a timeout before the response', () => {
   it.each(Object.entries(abortCases))('%s', async (name, run) =>
-    expect((await compare(run)).failures).toBeLessThanOrEqual(failuresMostOf(name)),
+    expect((await compare(run)).failures).toBeLessThanOrEqual(failuresMaxOf(name)),
   );
 });
 
 describe('attempts with a time limit', () => {
   const options = { attemptTimeoutMs: 60_000 };
   it.each(Object.entries(abortCases))('are aborted %s', async (name, run) =>
-    expect((await compare(run, options)).failures).toBeLessThanOrEqual(failuresMostOf(name)),
+    expect((await compare(run, options)).failures).toBeLessThanOrEqual(failuresMaxOf(name)),
   );
 
   it('leave no listener on a signal that they share', async () => {

@@ -115,7 +115,7 @@ it('a request that was never sent is retried even if the budget is exhausted', a
 it.each([
   ['one server fails, all requests find the other', 'http://a/', 0, 1500],
   ['both servers fail, the budget limits the retries', 'http://', 1000, 1300],
-])('in a burst of 1000 requests: if %s', async (_, failing, failed, attemptsMost) => {
+])('in a burst of 1000 requests: if %s', async (_, failing, failed, attemptsMax) => {
   let attempts = 0;
   const fetch = async (url: unknown) => {
     attempts++;
@@ -128,7 +128,7 @@ it.each([
   });
   const responses = await Promise.all(Array.from({ length: 1000 }, () => client('/')));
   expect(responses.filter(({ ok }) => !ok)).toHaveLength(failed);
-  expect(attempts).toBeLessThanOrEqual(attemptsMost);
+  expect(attempts).toBeLessThanOrEqual(attemptsMax);
 });
 
 it('the default strategy respects priorities', async () => {
@@ -183,7 +183,7 @@ describe('requests that are given up', () => {
   });
 
   it('for a faster hedged attempt eject a server that hangs', async () => {
-    const hedging = new Hedging({ budget: new RetryBudget(), samplesLeast: 1 });
+    const hedging = new Hedging({ budget: new RetryBudget(), samplesMin: 1 });
     hedging.answered(1);
     let nowMs = 0;
     const fetch = async (url: unknown) => {
@@ -360,7 +360,7 @@ it('completed requests are garbage-collected while the client and the signal sti
 });
 
 it('if both hedged attempts succeed at the same time, the first response is used and the other one cancelled', async () => {
-  const hedging = new Hedging({ budget: new RetryBudget(), samplesLeast: 1 });
+  const hedging = new Hedging({ budget: new RetryBudget(), samplesMin: 1 });
   const resolvers: ((value: Response) => void)[] = [];
   const signals: (AbortSignal | null | undefined)[] = [];
   const send: typeof fetch = async (_, init) => {

@@ -91,12 +91,12 @@ class Run {
     this.#usesSignals = random.chance(0.3);
     const create = () => strategies[seed % strategies.length]?.(random) ?? expect.unreachable();
     const tiers = random.integer(1, 4);
-    const weightMost = random.integer(1, 5);
+    const weightMax = random.integer(1, 5);
     const keys = random.integer(1, 50);
     this.#client = balancedFetch(
       this.#servers.map(({ url }) => ({
         url,
-        weight: random.integer(1, weightMost + 1),
+        weight: random.integer(1, weightMax + 1),
         priority: random.integer(0, tiers),
       })),
       {

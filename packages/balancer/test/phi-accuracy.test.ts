@@ -73,7 +73,7 @@ it.each([
 function measure(settings: Settings, network: Network, minutes: number, seed: number) {
   const durationMs = warmUpMs + minutes * 60_000;
   const arrivals = drawArrivals(network, durationMs, seed);
-  const options = { firstEstimateMs: heartbeatEveryMs, minUpTimeMs: 0, minDeviationMs: 100, ...settings };
+  const options = { firstEstimateMs: heartbeatEveryMs, upTimeMsMin: 0, deviationMsMin: 100, ...settings };
   const detector = new PhiAccrualDetector(options);
   const random = new Random(`${seed}/crashes`);
   const detections: number[] = [];

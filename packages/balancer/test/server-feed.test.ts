@@ -48,3 +48,16 @@ it('stops following when it is closed', async () => {
   await expect.poll(() => source.destroyed).toBe(true);
   expect(await ask()).toBe('a');
 });
+
+it('warns about a listener that throws, and keeps following', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const source = new PassThrough({ objectMode: true });
+  const get = balancedFetch(source, { onSourceError: () => expect.fail('a mistake') });
+  source.write(['not a URL']);
+  source.write(['http://a']);
+  await expect.poll(() => get.balancer.status()).toHaveLength(1);
+  expect(warn).toHaveBeenCalledWith(
+    expect.stringContaining('onSourceError of balancedFetch threw'),
+    expect.anything(),
+  );
+});

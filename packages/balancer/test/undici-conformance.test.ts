@@ -6,7 +6,7 @@ import type { Dispatcher } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { balance } from '../src/fetch/undici.js';
 import { EndpointHealth } from '../src/index.js';
-import { abortCases, failuresMostOf } from './abort-cases.js';
+import { abortCases, failuresMaxOf } from './abort-cases.js';
 import { EchoServer } from './echo-server.js';
 import {
   bodies,
@@ -66,7 +66,7 @@ describe.each(undicis)('undici %i', (_version, { Agent, fetch, pipeline, request
     ['aborted requests', abortCases],
   ])('fetch of undici: %s do not count as failures of the server, except a timeout', (_, cases) => {
     it.each(Object.entries(cases))('%s', async (name, run) =>
-      expect((await withFetch(run)()).failures).toBeLessThanOrEqual(failuresMostOf(name)),
+      expect((await withFetch(run)()).failures).toBeLessThanOrEqual(failuresMaxOf(name)),
     );
   });
 

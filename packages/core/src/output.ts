@@ -1,4 +1,6 @@
 /** Writes to the output of the application's process, without ending the process if the output is closed. */
+import { describeAsyncValue } from './checks/callback-guard.js';
+import { describeStack, describeThrown } from './checks/describe-value.js';
 
 type Output = 'stdout' | 'stderr';
 
@@ -27,6 +29,31 @@ export function emitWarning(
     console.warn(message);
   }
   ignoreWriteErrors('stderr');
+}
+
+/**
+ * Returns a function that runs a listener or background task, which has no caller to receive its errors. It never throws: the
+ * first exception or rejection becomes a process warning.
+ *
+ * @param what - Names the task in the warning.
+ */
+export function guarded<Input = void>(what: string, task: (input: Input) => unknown): (input: Input) => void {
+  let hasThrown = false;
+  const report = (error: unknown): void => {
+    if (hasThrown) return;
+    hasThrown = true;
+    emitWarning(`${what} threw; its later errors are not reported`, {
+      code: 'LISTENER_FAILED',
+      detail: describeStack(error) ?? describeThrown(error),
+    });
+  };
+  return (input) => {
+    try {
+      describeAsyncValue(task(input), report);
+    } catch (error) {
+      report(error);
+    }
+  };
 }
 
 /** Like `console.log`, but a closed standard output does not end the process. */

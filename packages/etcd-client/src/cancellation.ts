@@ -5,7 +5,7 @@ import {
   checkSignal,
   onAbort,
   parseKnown,
-  parseNumber,
+  parseTimeout,
   timerDelayMsMax,
 } from '@synod/core/toolkit';
 import { abortError, EtcdError } from './errors.js';
@@ -47,7 +47,7 @@ export function parseOptions<Options extends CallOptions>(
 ): Options {
   const { signal, timeoutMs } = parseKnown(options, 'options', names);
   checkSignal(signal);
-  if (timeoutMs !== undefined) parseNumber(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
+  if (timeoutMs !== undefined) parseTimeout(timeoutMs, 'timeoutMs');
   return options;
 }
 

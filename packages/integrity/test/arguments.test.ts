@@ -67,9 +67,9 @@ describe('a frame', () => {
 
 describe('a delivery', () => {
   it('rejects an input of an unknown type, and an incomplete checkpoint', () => {
-    const options = { epoch: 1, restored: { epoch: 1, ranges: [] } as never };
-    expect(() => new DeliverySender({ ...options, seed: 1 })).toThrow('restored.receiverEpoch is undefined');
-    expect(() => new DeliveryReceiver(options)).toThrow('restored.senderEpoch is undefined');
+    const options = { epoch: 1, recovered: { epoch: 1, ranges: [] } as never };
+    expect(() => new DeliverySender({ ...options, seed: 1 })).toThrow('recovered.receiverEpoch is undefined');
+    expect(() => new DeliveryReceiver(options)).toThrow('recovered.senderEpoch is undefined');
     for (const end of [new DeliverySender({ epoch: 1, seed: 1 }), new DeliveryReceiver({ epoch: 1 })])
       expect(() => end.step({ type: 'recieve', nowMs: 0 } as never)).toThrow(InvalidArgumentError);
   });

@@ -317,9 +317,9 @@ describe('determinism and arguments', () => {
     [{ windowBlocks: 0 }, /windowBlocks is 0/],
     [{ windowBlocks: 2 ** 21 }, /windowBlocks is 2097152/],
     [{ windowBytes: 100 }, /windowBytes is 100: it must be an integer from 65536/],
-    [{ timeoutMaxMs: 0 }, /timeoutMaxMs is 0/],
+    [{ timeoutMsMax: 0 }, /timeoutMsMax is 0/],
     [{ inFlightBlocks: 8 }, /inFlightBlocks/],
-    [{ restored: { epoch: 2, receiverEpoch: 0, acknowledged: 0, connection: 0 } }, /restored.epoch is 2/],
+    [{ recovered: { epoch: 2, receiverEpoch: 0, acknowledged: 0, connection: 0 } }, /recovered.epoch is 2/],
   ])('the sender options %j are rejected', (options, message) => {
     expect(() => new DeliverySender({ epoch: 1, seed: 1, ...options })).toThrow(message);
   });

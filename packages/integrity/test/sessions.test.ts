@@ -58,7 +58,7 @@ describe('a lost connection', () => {
 describe('a receiver that restarts', () => {
   it('with its checkpoint continues the session: no block is delivered twice, and out-of-order blocks are sent again', () => {
     const pair = interrupted();
-    pair.receiver = new DeliveryReceiver({ epoch: 1, ...prompt, restored: pair.receiver.checkpoint() });
+    pair.receiver = new DeliveryReceiver({ epoch: 1, ...prompt, recovered: pair.receiver.checkpoint() });
     pair.open();
     expect(pair.delivered).toEqual(upTo(10));
     expect(pair.acknowledged).toBe(10);
@@ -68,7 +68,7 @@ describe('a receiver that restarts', () => {
     const pair = new Pair({}, prompt).open();
     pair.offer(4);
     pair.run();
-    pair.receiver = new DeliveryReceiver({ epoch: 1, ...prompt, restored: pair.receiver.checkpoint() });
+    pair.receiver = new DeliveryReceiver({ epoch: 1, ...prompt, recovered: pair.receiver.checkpoint() });
     pair.offer(4);
     pair.run();
     expect(pair.delivered).toEqual(upTo(8));
@@ -82,7 +82,7 @@ describe('a receiver that restarts', () => {
     });
     pair.toReceiver(open);
     const accept = pair.takeToSender();
-    pair.receiver = new DeliveryReceiver({ epoch: 1, ...prompt, restored: pair.receiver.checkpoint() });
+    pair.receiver = new DeliveryReceiver({ epoch: 1, ...prompt, recovered: pair.receiver.checkpoint() });
     pair.toReceiver(open);
     const [answer] = pair.takeToSender();
     expect(answer).toMatchObject({ type: 'reset', reason: 'reopen' });
@@ -113,7 +113,7 @@ describe('a receiver that restarts', () => {
     pair.offer(5);
     pair.run();
     expect(pair.acknowledged).toBe(5);
-    pair.receiver = new DeliveryReceiver({ epoch: 1, ...prompt, restored: { ...early, next: 3 } });
+    pair.receiver = new DeliveryReceiver({ epoch: 1, ...prompt, recovered: { ...early, next: 3 } });
     pair.open();
     pair.run();
     expect(pair.senderEvents.at(-1)).toMatchObject({ type: 'sessionLost', acknowledged: 5 });
@@ -127,7 +127,7 @@ describe('a sender that restarts', () => {
     pair.offer(5);
     pair.run();
     const notes = { ...pair.sender.checkpoint(), acknowledged: 2 };
-    pair.sender = new DeliverySender({ epoch: 1, seed: 2, restored: notes });
+    pair.sender = new DeliverySender({ epoch: 1, seed: 2, recovered: notes });
     pair.open();
     expect(pair.sender.nextSequence).toBe(5);
     pair.offer(3);
@@ -145,7 +145,7 @@ describe('a sender that restarts', () => {
     pair.sender = new DeliverySender({
       epoch: 1,
       seed: 2,
-      restored: pair.sender.checkpoint(),
+      recovered: pair.sender.checkpoint(),
     });
     pair.sender.step({ type: 'offer', nowMs: 0, blocks: upTo(3).map((number) => Uint8Array.of(number, 0)) });
     pair.sender.step({ type: 'connect', nowMs: 0 });
@@ -154,7 +154,7 @@ describe('a sender that restarts', () => {
     for (const segment of pair.takeToSender()) pair.toSender(segment);
     // The sender knows that the receiver has the others.
     expect(sequencesOf(pair.takeToReceiver())).toEqual([0]);
-    pair.receiver = new DeliveryReceiver({ epoch: 1, ...prompt, restored: pair.receiver.checkpoint() });
+    pair.receiver = new DeliveryReceiver({ epoch: 1, ...prompt, recovered: pair.receiver.checkpoint() });
     pair.open();
     expect(pair.delivered).toEqual([0, 1, 2]);
     expect(pair.acknowledged).toBe(3);

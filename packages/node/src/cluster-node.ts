@@ -328,7 +328,7 @@ export class ClusterNode<Result> {
    *
    * @example
    * ```ts
-   * const { value, stalenessMs } = await node.readBounded(() => counter.total, { maxStalenessMs: 500 });
+   * const { value, stalenessMs } = await node.readBounded(() => counter.total, { stalenessMsMax: 500 });
    * ```
    */
   readBounded<Value>(query: () => Value, options: BoundedReadOptions): Promise<BoundedAnswer<Value>> {

@@ -11,7 +11,7 @@ describe('a read with bounded staleness', () => {
     await node.propose(add(2));
     await node.read(() => counter.total);
     await tick(3);
-    const answer = await node.readBounded(() => counter.total, { maxStalenessMs: 100 });
+    const answer = await node.readBounded(() => counter.total, { stalenessMsMax: 100 });
     expect(answer).toEqual({ value: 2, stalenessMs: 30, appliedIndex: 1 });
     expect(engine.inputsOf('read')).toHaveLength(1);
     expect(node.metrics()).toMatchObject({ reads: 1, boundedReadsLocal: 1 });
@@ -19,7 +19,7 @@ describe('a read with bounded staleness', () => {
 
   it('requests a barrier otherwise, which also serves later reads', async () => {
     const { node, engine, counter, tick } = await openSolo();
-    const read = (maxStalenessMs: number) => node.readBounded(() => counter.total, { maxStalenessMs });
+    const read = (stalenessMsMax: number) => node.readBounded(() => counter.total, { stalenessMsMax });
     expect(await read(1000)).toMatchObject({ stalenessMs: 0 });
     await tick(2);
     expect(await read(20)).toMatchObject({ stalenessMs: 20 });
@@ -36,7 +36,7 @@ describe('a read with bounded staleness', () => {
     engine.emit({ reads: [{ context: 1, index: 0 }] });
     node.campaign();
     await asked;
-    expect(await node.readBounded(() => 1, { maxStalenessMs: 1000 })).toMatchObject({ stalenessMs: 50 });
+    expect(await node.readBounded(() => 1, { stalenessMsMax: 1000 })).toMatchObject({ stalenessMs: 50 });
   });
 
   it('uses a barrier only after the engine has returned it', async () => {
@@ -45,7 +45,7 @@ describe('a read with bounded staleness', () => {
     await settled();
     node.campaign();
     await settled();
-    void node.readBounded(() => 1, { maxStalenessMs: 1000 }).catch(() => undefined);
+    void node.readBounded(() => 1, { stalenessMsMax: 1000 }).catch(() => undefined);
     await settled();
     expect(engine.inputsOf('read')).toHaveLength(2);
     await node.stop();
@@ -60,28 +60,28 @@ describe('a read with bounded staleness', () => {
         refused: [{ subject, code: 'NO_LEADER', effect: 'none', reason: 'there is no leader' }],
       });
     };
-    await expect(node.readBounded(() => 1, { maxStalenessMs: 10 })).rejects.toMatchObject({
+    await expect(node.readBounded(() => 1, { stalenessMsMax: 10 })).rejects.toMatchObject({
       code: 'NO_LEADER',
       effect: 'none',
     });
     engine.onStep = () => undefined;
-    const late = node.readBounded(() => 1, { maxStalenessMs: 10, timeoutMs: 10 });
+    const late = node.readBounded(() => 1, { stalenessMsMax: 10, timeoutMs: 10 });
     await Promise.all([expect(late).rejects.toMatchObject({ code: 'TIMED_OUT' }), tick(4)]);
   });
 
   it('without a limit needs no barrier, and reports an infinite staleness', async () => {
     const { node, engine } = await openSolo({ actsAlone: false });
-    const answer = await node.readBounded(() => 7, { maxStalenessMs: Number.POSITIVE_INFINITY });
+    const answer = await node.readBounded(() => 7, { stalenessMsMax: Number.POSITIVE_INFINITY });
     expect(answer).toEqual({ value: 7, stalenessMs: Number.POSITIVE_INFINITY, appliedIndex: 0 });
     expect(engine.inputsOf('read')).toHaveLength(0);
   });
 
   it('rejects with the error of its query, and with an error that names an invalid limit', async () => {
     const { node } = await openSolo();
-    const any = { maxStalenessMs: Number.POSITIVE_INFINITY };
+    const any = { stalenessMsMax: Number.POSITIVE_INFINITY };
     await expect(node.readBounded(() => BigInt(0.5), any)).rejects.toBeInstanceOf(RangeError);
-    for (const maxStalenessMs of [-1, Number.NaN]) {
-      await expect(node.readBounded(() => 1, { maxStalenessMs })).rejects.toThrow(/maxStalenessMs is/);
+    for (const stalenessMsMax of [-1, Number.NaN]) {
+      await expect(node.readBounded(() => 1, { stalenessMsMax })).rejects.toThrow(/stalenessMsMax is/);
     }
     await node.stop();
     await expect(node.readBounded(() => 1, any)).rejects.toMatchObject({ code: 'CLOSED' });
@@ -113,7 +113,7 @@ describe('bounded reads on three replicas', () => {
       // Only reads that cannot succeed get a short timeout.
       const timeoutMs = round < partitionRound ? 30_000 : 10;
       await reader.node
-        .readBounded(() => reader.counter.total, { maxStalenessMs: 25, timeoutMs })
+        .readBounded(() => reader.counter.total, { stalenessMsMax: 25, timeoutMs })
         .then(({ value, stalenessMs }) => {
           expect(stalenessMs).toBeLessThanOrEqual(25);
           const least = answeredMs.findLastIndex((atMs) => atMs < calledMs - stalenessMs);

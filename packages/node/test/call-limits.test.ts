@@ -19,7 +19,7 @@ const waiting: Record<string, readonly [Call, string]> = {
 };
 const calls: readonly Call[] = [
   ...Object.values(waiting).map(([call]) => call),
-  (node, options) => node.readBounded(() => 0, { maxStalenessMs: Number.POSITIVE_INFINITY, ...options }),
+  (node, options) => node.readBounded(() => 0, { stalenessMsMax: Number.POSITIVE_INFINITY, ...options }),
   (node, options) => node.ready(options),
   (node, options) => node.waitForLeader(options),
   (node, options) => node.takeSnapshot(options),

@@ -33,7 +33,7 @@ it('reads, snapshots and later commands wait for the last step, while the event 
   const long = node.propose(add(7));
   const next = node.propose(add(2));
   await expect.poll(() => control.steps).toBeGreaterThan(2);
-  const read = node.readBounded(() => counter.total, { maxStalenessMs: Number.POSITIVE_INFINITY });
+  const read = node.readBounded(() => counter.total, { stalenessMsMax: Number.POSITIVE_INFINITY });
   node.requestSnapshot();
   expect(await stateOf(Promise.race([long, next, read]))).toBe('pending');
   expect([node.status().applied, snapshot.mock.calls]).toEqual([undefined, []]);

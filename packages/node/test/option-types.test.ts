@@ -41,7 +41,7 @@ it('a node rejects arguments of wrong types, and shares no membership with its c
     [node.propose, [command, 500], /options is 500/],
     [node.propose, [command, null], /options is null/],
     [node.read, [], /query is undefined/],
-    [node.readBounded, [() => 1], /maxStalenessMs is undefined/],
+    [node.readBounded, [() => 1], /stalenessMsMax is undefined/],
     [node.transferLeadership, [Symbol('n2')], /a node id/],
   ] as const)
     await expect(Reflect.apply(method, node, values)).rejects.toMatchObject(invalid(message));

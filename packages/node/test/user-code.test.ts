@@ -111,7 +111,7 @@ describe('a state machine that calls its replica', () => {
         calls.push(
           node.propose(add(2)).then(({ result }) => result.total),
           node.read(() => counter.total),
-          node.readBounded(() => counter.total, { maxStalenessMs: 1_000_000 }).then(({ value }) => value),
+          node.readBounded(() => counter.total, { stalenessMsMax: 1_000_000 }).then(({ value }) => value),
         );
         expect(node.status().applied).toBeUndefined();
       }
@@ -191,7 +191,7 @@ describe('a query', () => {
         message: expect.stringContaining('must read the state machine synchronously'),
       };
       await expect(node.read(query)).rejects.toMatchObject(refusal);
-      const bounded = node.readBounded(query, { maxStalenessMs: Number.POSITIVE_INFINITY });
+      const bounded = node.readBounded(query, { stalenessMsMax: Number.POSITIVE_INFINITY });
       await expect(bounded).rejects.toMatchObject(refusal);
     }
     await expect(node.read(() => JSON.parse('{'))).rejects.toThrow(/JSON/);

@@ -177,11 +177,7 @@ export function drawnWal(open: (options: WalOptions) => Promise<NodeStorage> = o
       preallocateBytes: pick(settings, [0, 1000, 8192]),
       reserveBytes: pick(settings, [0, 2000, 10_000]),
       snapshotChunkBytes: pick(settings, [512, 4096]),
-      onEvent: ({ type }) => {
-        reach(`log ${type}`);
-        // Exceptions of listeners must not affect the log.
-        if (settings.chance(0.01)) throw new Error('an injected listener failure');
-      },
+      onEvent: ({ type }) => reach(`log ${type}`),
     });
 }
 

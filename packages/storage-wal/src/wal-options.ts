@@ -1,6 +1,6 @@
 /** Settings, limits and events of a storage. */
 import type { FileSystem, Incarnation } from '@synod/core';
-import { describeAsyncValue, parseIncarnation, parseInteger } from '@synod/core/toolkit';
+import { guarded, parseIncarnation, parseInteger } from '@synod/core/toolkit';
 
 /** Limits and event listener of a storage; every field has a default. */
 export interface WalSettings {
@@ -41,7 +41,7 @@ export interface WalSettings {
    * Default 256 KiB.
    */
   readonly snapshotChunkBytes?: number;
-  /** Called for each event, synchronously during storage operations: it must return quickly. Exceptions are ignored. */
+  /** Called for each event, synchronously during storage operations: it must return quickly. An exception causes a process warning. */
   readonly onEvent?: (event: WalEvent) => void;
 }
 
@@ -112,14 +112,8 @@ export function walLimits(options: WalOptions): WalLimits {
   ]);
   return {
     ...Object.fromEntries(sizes),
-    emit: (event) => {
-      try {
-        describeAsyncValue(onEvent?.(event));
-      } catch {
-        // Exceptions thrown by the listener are ignored, as documented for `onEvent`, so that they are not mistaken for
-        // storage failures.
-      }
-    },
+    // An exception of the listener must not be mistaken for a failure of the storage.
+    emit: guarded('onEvent of the write-ahead log', (event: WalEvent) => onEvent?.(event)),
   };
 }
 

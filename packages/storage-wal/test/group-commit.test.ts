@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { StorageFailedError, type WalEvent } from '../src/index.js';
 import { entryOf, indexesOf, newDrive, openOn, rejectionOf, writeOf } from './test-storage.js';
 
@@ -165,15 +165,21 @@ describe('a closed storage', () => {
     expect(indexesOf(again)).toEqual([1]);
   });
 
-  it('is closed properly although a listener throws', async () => {
+  it('warns about a listener that throws, and is closed properly', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const storage = await openOn(newDrive(), {
+      segmentBytesMax: 4096,
       onEvent: () => {
         throw new Error('listener');
       },
     });
-    await storage.save(writeOf([entryOf(1)]));
-    expect(storage.stats().batches).toBe(1);
+    // Each further entry needs a new segment, which is an event.
+    for (const index of [1, 2, 3]) await storage.save(writeOf([entryOf(index, 1, 3000)]));
+    expect(storage.stats().batches).toBe(3);
     await storage.close();
+    expect(warn.mock.calls).toMatchObject([
+      [expect.stringContaining('onEvent'), { code: 'LISTENER_FAILED' }],
+    ]);
   });
 });
 

@@ -32,8 +32,8 @@ export class NotDeterministicError extends SynodError {
   }
 }
 
-/** The call was not answered within its time limit. Code `TIMED_OUT`. */
-export class CallTimeoutError extends SynodError {
+/** The call was not answered within its time limit. Test for the code `TIMED_OUT`, which the timeouts of reads have too. */
+export class TimedOutError extends SynodError {
   /**
    * @param message - The command, the time limit and the reason.
    * @param effect - `none` if the command was never proposed, otherwise `unknown`.

@@ -8,7 +8,7 @@ import {
   describeValue,
   parseInteger,
   parseKnown,
-  parseNumber,
+  parseTimeout,
   timerDelayMsMax,
 } from '@synod/core/toolkit';
 import type { EventCursor } from './machine/event-log.js';
@@ -39,7 +39,7 @@ export function parseCallOptions(options: Partial<CallSettings> = {}): CallSetti
   const { timeoutMs = callTimeoutMs, signal, key } = parseKnown(options, 'options', callOptionNames);
   checkSignal(signal);
   if (key !== undefined) parseKey(key);
-  return { timeoutMs: Math.ceil(parseNumber(timeoutMs, 'timeoutMs', 1, timerDelayMsMax)), signal, key };
+  return { timeoutMs: parseTimeout(timeoutMs, 'timeoutMs'), signal, key };
 }
 
 /** Options of a watch, with their defaults. */

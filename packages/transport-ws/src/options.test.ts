@@ -19,11 +19,11 @@ describe('options', () => {
       listen: { host: '127.0.0.1', port: 0 },
       limits: defaultTransportLimits,
       heartbeatMs: 1000,
-      reconnect: { baseMs: 50, capMs: 2000 },
+      reconnect: { baseMs: 50, delayMsMax: 2000 },
     });
     expect(parseOptions({ ...good, reconnect: { baseMs: 5000 } }).reconnect).toEqual({
       baseMs: 5000,
-      capMs: 5000,
+      delayMsMax: 5000,
     });
   });
 
@@ -38,14 +38,14 @@ describe('options', () => {
     ['listen.path', { listen: { server: createServer(), path: '/' } }],
     ['heartbeatMs', { heartbeatMs: 0 }],
     ['reconnect.baseMs', { reconnect: { baseMs: 0 } }],
-    ['reconnect.capMs', { reconnect: { baseMs: 100, capMs: 99 } }],
+    ['reconnect.delayMsMax', { reconnect: { baseMs: 100, delayMsMax: 99 } }],
     ['limits.frameBytesMax', { limits: { frameBytesMax: 1023 } }],
     ['limits.frameBytesMax', { limits: { frameBytesMax: 2 ** 31 } }],
     ['limits.protocolLaneBytesMax', { limits: { protocolLaneBytesMax: 1024 } }],
     ['limits.snapshotLaneBytesMax', { limits: { snapshotLaneBytesMax: 1024 } }],
     ['limits.socketBytesMax', { limits: { socketBytesMax: 0 } }],
     ['limits.pendingHandshakesMax', { limits: { pendingHandshakesMax: 0 } }],
-    ['limits.handshakeTimeoutMs', { limits: { handshakeTimeoutMs: 0.5 } }],
+    ['limits.handshakeTimeoutMs', { limits: { handshakeTimeoutMs: 0 } }],
     ['peer', { peers: { 'b c': 'ws://h:1' } }],
     ['address of peer b', { peers: { b: 'h:1' } }],
     ['address of peer b', { peers: { b: 'http://h:1' } }],

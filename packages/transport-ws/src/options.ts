@@ -11,6 +11,7 @@ import {
   parseInteger,
   parseKnown,
   parseNodeId,
+  parseTimeout,
   timerDelayMsMax,
 } from '@synod/core/toolkit';
 import { Callbacks, type CallHandler, platformClock } from './callbacks.js';
@@ -121,7 +122,7 @@ export interface ReconnectOptions {
    */
   readonly baseMs?: number;
   /** Longest wait after any number of failures, in milliseconds; at least `baseMs`. Default 2000. */
-  readonly capMs?: number;
+  readonly delayMsMax?: number;
 }
 
 /**
@@ -231,9 +232,9 @@ export function parseOptions(options: WebSocketTransportOptions): TransportSetti
   parseKnown(options, 'options', [...portableOptionNames, 'listen', 'token', 'tls', 'onRequest', 'pacing']);
   const { cluster = 'synod', clock = platformClock, listen, reconnect = {}, limits = {} } = options;
   const callbacks = new Callbacks(options.onEvent);
-  parseKnown(reconnect, 'reconnect', ['baseMs', 'capMs']);
+  parseKnown(reconnect, 'reconnect', ['baseMs', 'delayMsMax']);
   const baseMs = parseInteger(reconnect.baseMs ?? 50, 'reconnect.baseMs', 1, timerDelayMsMax);
-  const capMs = reconnect.capMs ?? Math.max(2000, baseMs);
+  const delayMsMax = reconnect.delayMsMax ?? Math.max(2000, baseMs);
   const random = options.random ?? new Random(crypto.getRandomValues(new Uint32Array(1))[0] ?? 0);
   return {
     cluster: parseCluster(cluster),
@@ -243,7 +244,10 @@ export function parseOptions(options: WebSocketTransportOptions): TransportSetti
     clock: parseFunctions(clock, 'clock', ['now', 'after']),
     limits: parseLimits(parseKnown(limits, 'limits', Object.keys(defaultTransportLimits))),
     heartbeatMs: parseInteger(options.heartbeatMs ?? 1000, 'heartbeatMs', 1, timerDelayMsMax),
-    reconnect: { baseMs, capMs: parseInteger(capMs, 'reconnect.capMs', baseMs, timerDelayMsMax) },
+    reconnect: {
+      baseMs,
+      delayMsMax: parseInteger(delayMsMax, 'reconnect.delayMsMax', baseMs, timerDelayMsMax),
+    },
     onRequest: options.onRequest === undefined ? undefined : parseFunction(options.onRequest, 'onRequest'),
     pacing:
       options.pacing === undefined
@@ -361,14 +365,16 @@ function parseLimits(given: Partial<TransportLimits>): TransportLimits {
   parseInteger(snapshotLaneBytesMax, 'limits.snapshotLaneBytesMax', frameBytesMax, bytesMax);
   parseInteger(limits.socketBytesMax, 'limits.socketBytesMax', 4096, bytesMax);
   parseInteger(limits.pendingHandshakesMax, 'limits.pendingHandshakesMax', 1, 65536);
-  parseInteger(limits.handshakeTimeoutMs, 'limits.handshakeTimeoutMs', 1, timerDelayMsMax);
   for (const name of Object.keys(defaultHandshakeRateLimits))
     parseInteger(Reflect.get(limits, name), `limits.${name}`, 1, 1_000_000);
   parseInteger(limits.callsOpenMax, 'limits.callsOpenMax', 1, 2 ** 20);
   parseInteger(limits.callBytesMax, 'limits.callBytesMax', frameBytesMax, 2 ** 40);
-  parseInteger(limits.callTimeoutMs, 'limits.callTimeoutMs', 1, timerDelayMsMax);
   parseInteger(limits.callLaneBytesMax, 'limits.callLaneBytesMax', frameBytesMax, bytesMax);
-  return limits;
+  return {
+    ...limits,
+    handshakeTimeoutMs: parseTimeout(limits.handshakeTimeoutMs, 'limits.handshakeTimeoutMs'),
+    callTimeoutMs: parseTimeout(limits.callTimeoutMs, 'limits.callTimeoutMs'),
+  };
 }
 
 function parseAddress(id: NodeId, address: string, requiresTls: boolean): string {

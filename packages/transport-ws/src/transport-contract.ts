@@ -44,7 +44,7 @@ export interface CloseReport {
 
 /** Time limit and abort signal of {@link WebSocketTransport.waitForPeer}. */
 export interface WaitOptions {
-  /** Milliseconds until the wait fails. 1 to 2^31 - 1. Default 30000. */
+  /** Milliseconds until the wait fails, rounded up. 1 to 2^31 - 1. Default 30000. */
   readonly timeoutMs?: number;
   /** Cancels the wait when aborted. */
   readonly signal?: AbortSignal;
@@ -69,8 +69,9 @@ export interface WebSocketTransport extends Transport {
   /**
    * Resolves once the connection to a peer is up; at once if it is up already.
    *
-   * @throws SynodError (as a rejection) with the code `NOT_CONNECTED` and the latest reason when the time is over or
-   * the peer is removed, `CANCELLED` when the signal is aborted, and `CLOSED` when the transport is closed.
+   * @throws SynodError (as a rejection) with the code `TIMED_OUT` and the latest reason when the time is over,
+   * `NOT_CONNECTED` when the peer is removed, `ABORTED` when the signal is aborted, and
+   * `CLOSED` when the transport is closed.
    * @throws InvalidArgumentError (as a rejection) when the node is not a peer, or an option is invalid.
    */
   waitForPeer(peer: NodeId, options?: WaitOptions): Promise<void>;

@@ -26,9 +26,10 @@ import {
   parseBytes,
   parseFunction,
   parseIncarnation,
-  parseInteger,
   parseKnown,
   parseNodeId,
+  parseNumber,
+  parseTimeout,
   timerDelayMsMax,
 } from '@synod/core/toolkit';
 import { type CallHandler, completeHandler, type TransportCallbacks } from './callbacks.js';
@@ -148,12 +149,12 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
 
   async waitForPeer(peer: NodeId, options: WaitOptions = {}): Promise<void> {
     const { timeoutMs = 30_000, signal } = parseKnown(options, 'options', ['timeoutMs', 'signal']);
-    parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
+    const waitMs = parseTimeout(timeoutMs, 'timeoutMs');
     checkSignal(signal);
     const link = this.#links.get(peer);
     if (link === undefined) throw new InvalidArgumentError(this.#explainNoPeer(peer));
     if (this.#closing !== undefined) throw new SynodError(this.#closedFailure());
-    if (link.connection === undefined) await link.wait(timeoutMs, signal);
+    if (link.connection === undefined) await link.wait(waitMs, signal);
   }
 
   async ready(peer: NodeId, lane: Lane = 'protocol'): Promise<boolean> {
@@ -239,8 +240,8 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   close(options: CloseOptions | undefined): Promise<CloseReport>;
   async close(options?: CloseOptions): Promise<unknown> {
     const { drainMs = 0 } = options === undefined ? {} : parseKnown(options, 'options', ['drainMs']);
-    parseInteger(drainMs, 'drainMs', 0, timerDelayMsMax);
-    this.#closing ??= this.#shutDown(drainMs);
+    parseNumber(drainMs, 'drainMs', 0, timerDelayMsMax);
+    this.#closing ??= this.#shutDown(Math.ceil(drainMs));
     const report = await this.#closing;
     return options && report;
   }
@@ -252,16 +253,13 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       'signal',
     ]);
     checkSignal(signal);
-    if (timeoutMs !== undefined) parseInteger(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
     if (deadline !== undefined && (typeof deadline !== 'number' || Number.isNaN(deadline)))
       throw new InvalidArgumentError(
         `deadline is ${describeValue(deadline)}: it must be a time in milliseconds, as returned by the clock`,
       );
     const defaultMs = deadline === undefined ? this.#settings.limits.callTimeoutMs : timerDelayMsMax;
-    return Math.min(
-      this.#settings.clock.now() + (timeoutMs ?? defaultMs),
-      deadline ?? Number.POSITIVE_INFINITY,
-    );
+    const waitMs = timeoutMs === undefined ? defaultMs : parseTimeout(timeoutMs, 'timeoutMs');
+    return Math.min(this.#settings.clock.now() + waitMs, deadline ?? Number.POSITIVE_INFINITY);
   }
 
   #exchangeWith(peer: NodeId, method: string) {
@@ -272,7 +270,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       if (parseNodeId(peer, 'the peer') === this.local)
         throw new InvalidArgumentError(this.#explainNoPeer(peer));
       if (!this.#open && this.#closing === undefined)
-        throw new ExchangeError(peer, method, notStartedFailure(this.local));
+        throw new ExchangeError(peer, method, notStartedFailure('NOT_CONNECTED', this.local));
       const reason = link?.lastFailure === undefined ? '' : ` (${link.lastFailure})`;
       const message =
         link === undefined

@@ -80,7 +80,7 @@ describe('every function of a transport', () => {
     const { a } = await startPair();
     for (const value of [null, 5, 'text'])
       expect(await thrownBy(a.transport, 'close', [value])).toMatchObject({ code: 'INVALID_ARGUMENT' });
-    for (const drainMs of invalidValues)
+    for (const drainMs of invalidValues.filter((value) => value !== 0.5))
       expect(await thrownBy(a.transport, 'close', [{ drainMs }])).toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect(a.transport.connected()).toEqual(['b']);
   });
@@ -112,7 +112,7 @@ describe('an unknown option', () => {
     ['port', { listen: { port: 0, additional: [{ host: '::1', prot: 0 }] } }],
     ['cluster', { clusterId: 'orders' }],
     ['frameBytesMax', { limits: { frameByteMax: 4096 } }],
-    ['capMs', { reconnect: { capMS: 1 } }],
+    ['delayMsMax', { reconnect: { delayMSMax: 1 } }],
     ['mutual', { tls: { mutal: true } }],
   ])('is refused with the nearest name: %s', (nearest, wrong) => {
     const options = { id: 'a', listen: { port: 0 }, peers: {}, ...wrong };
@@ -152,7 +152,7 @@ describe('nodes with equal random sources', () => {
     for (const random of [() => ({ random: new Random(1) }), () => ({})]) {
       waits.clear();
       const peers = { z: 'ws://127.0.0.1:1' };
-      const reconnect = { baseMs: 100, capMs: 100 };
+      const reconnect = { baseMs: 100, delayMsMax: 100 };
       const nodes = await Promise.all(
         ['n1', 'n2', 'n3', 'n4', 'n5'].map((id) => startNode(id, { ...random(), peers, reconnect })),
       );
@@ -181,9 +181,12 @@ describe('the error for a likely mistake', () => {
   it('says that the transport has not been started', async () => {
     const peers = { b: 'ws://127.0.0.1:1' };
     const transport = createWebSocketTransport({ id: 'a', peers, listen: { port: 0 } });
-    const failure = { code: 'NOT_CONNECTED', message: expect.stringContaining('a has not been started') };
-    await expect(transport.waitForPeer('b', { timeoutMs: 1 })).rejects.toMatchObject(failure);
-    await expect(transport.call('b', 'echo')).rejects.toMatchObject(failure);
+    const message = expect.stringContaining('a has not been started');
+    await expect(transport.waitForPeer('b', { timeoutMs: 1 })).rejects.toMatchObject({
+      code: 'TIMED_OUT',
+      message,
+    });
+    await expect(transport.call('b', 'echo')).rejects.toMatchObject({ code: 'NOT_CONNECTED', message });
   });
 
   it('names the unknown method and its node', async () => {

@@ -84,16 +84,16 @@ describe('a call', () => {
     const failure = await failureOf(a.transport.call('b', 'slow', bytesOf('x'), { timeoutMs: 30 }));
     expect(failure).toBeInstanceOf(ExchangeError);
     expect(failure).toMatchObject({
-      code: 'DEADLINE_EXCEEDED',
+      code: 'TIMED_OUT',
       effect: 'unknown',
       retryable: true,
       peer: 'b',
       method: 'slow',
       remote: false,
     });
-    expect(['DEADLINE_EXCEEDED', 'CANCELLED']).toContain(((await abortReason) as ExchangeError).code);
+    expect(['TIMED_OUT', 'ABORTED']).toContain(((await abortReason) as ExchangeError).code);
     expect(await failureOf(a.transport.call('b', 'slow', bytesOf(''), { deadline: 0 }))).toMatchObject({
-      code: 'DEADLINE_EXCEEDED',
+      code: 'TIMED_OUT',
       effect: 'none',
     });
   });
@@ -115,11 +115,11 @@ describe('a call', () => {
     await running;
     controller.abort(new Error('changed my mind'));
     const failure = await call;
-    expect(failure).toMatchObject({ code: 'CANCELLED', effect: 'unknown' });
+    expect(failure).toMatchObject({ code: 'ABORTED', effect: 'unknown' });
     expect((failure as ExchangeError).cause).toMatchObject({ message: 'changed my mind' });
     await aborted;
     const before = await failureOf(a.transport.call('b', 'wait', bytesOf(''), { signal: controller.signal }));
-    expect(before).toMatchObject({ code: 'CANCELLED', effect: 'none' });
+    expect(before).toMatchObject({ code: 'ABORTED', effect: 'none' });
   });
 
   it('rejects with what its handler threw, including code and effect', async () => {
@@ -165,7 +165,7 @@ describe('a call', () => {
     cleanups.push(() => proxy.close());
     const a = await startNode('a', {
       peers: { b: proxy.url },
-      reconnect: { baseMs: 5000, capMs: 5000 },
+      reconnect: { baseMs: 5000, delayMsMax: 5000 },
     });
     await untilUp(a, 'b');
     let gaveUp: unknown;
@@ -262,7 +262,7 @@ describe('limits of calls', () => {
         code: 'INVALID_ARGUMENT',
       });
     }
-    for (const timeoutMs of [0, -1, 0.5, 2 ** 31])
+    for (const timeoutMs of [0, -1, Number.NaN, 2 ** 31])
       expect(await failureOf(a.transport.call('b', 'x', bytesOf(''), { timeoutMs }))).toMatchObject({
         code: 'INVALID_ARGUMENT',
       });

@@ -16,7 +16,7 @@ const cases = transportCases({
           id,
           listen: { port: 0 },
           peers: peers(),
-          reconnect: { baseMs: 5, capMs: 50 },
+          reconnect: { baseMs: 5, delayMsMax: 50 },
           // Without a listener, failing callbacks cause process warnings.
           onEvent: () => {},
         });

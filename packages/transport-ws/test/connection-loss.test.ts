@@ -61,7 +61,7 @@ describe('a listener that restarts on the same port', () => {
   it('is retried with growing, jittered delays up to the cap while it is down', async () => {
     const a = await startNode('a', {
       peers: { b: 'ws://127.0.0.1:1' },
-      reconnect: { baseMs: 2, capMs: 16 },
+      reconnect: { baseMs: 2, delayMsMax: 16 },
     });
     await a.recorder.until(() => a.recorder.events('retrying').length >= 10);
     const delays = a.recorder.events('retrying').map(({ delayMs }) => delayMs);
@@ -90,7 +90,7 @@ describe('an unstable peer', () => {
     cleanups.push(() => flapping.close());
     const a = await startNode('a', {
       peers: { b: flapping.url },
-      reconnect: { baseMs: 2, capMs: 128 },
+      reconnect: { baseMs: 2, delayMsMax: 128 },
       clock,
     });
     await a.recorder.until(() => a.recorder.events('retrying').length >= 8);

@@ -50,7 +50,7 @@ describe('waitForPeer', () => {
     await a.recorder.until(() => a.recorder.events('retrying').length > 0);
     clock.advance(1000);
     expect(await failure).toMatchObject({
-      code: 'NOT_CONNECTED',
+      code: 'TIMED_OUT',
       message: expect.stringContaining('belongs to cluster'),
     });
   });
@@ -68,7 +68,7 @@ describe('waitForPeer', () => {
     controller.abort();
     transport.updatePeers({ a: peers.a });
     await transport.close();
-    const codes = ['CANCELLED', 'NOT_CONNECTED', 'CLOSED', 'INVALID_ARGUMENT'];
+    const codes = ['ABORTED', 'NOT_CONNECTED', 'CLOSED', 'INVALID_ARGUMENT'];
     expect(await Promise.all(waits)).toMatchObject(codes.map((code) => ({ code })));
   });
 });
@@ -114,4 +114,13 @@ describe('nodes with different settings', () => {
     });
     expect(b.recorder.all('peerDown')).toEqual([]);
   });
+});
+
+it('accepts timeouts with a fraction, as a deadline minus the current time gives', async () => {
+  const timeoutMs = 20_000.5;
+  const { a, b } = await startPair({ limits: { callTimeoutMs: timeoutMs, handshakeTimeoutMs: timeoutMs } });
+  b.transport.handle('ping', () => Uint8Array.of(1));
+  await a.transport.waitForPeer('b', { timeoutMs });
+  expect(await a.transport.call('b', 'ping', undefined, { timeoutMs })).toEqual(Uint8Array.of(1));
+  expect(await a.transport.close({ drainMs: timeoutMs })).toMatchObject({ unconfirmed: [] });
 });

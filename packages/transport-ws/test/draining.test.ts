@@ -64,7 +64,7 @@ describe('close with drainMs', () => {
       const closing = b.transport.close({ drainMs: 60_000 });
       await nextTurn();
       caller.abort();
-      expect(await failure).toMatchObject({ code: 'CANCELLED' });
+      expect(await failure).toMatchObject({ code: 'ABORTED' });
       expect(await closing).toEqual(allDelivered);
     },
   );
@@ -161,7 +161,7 @@ describe('close with drainMs', () => {
   it('ends as soon as nothing is open, and rejects invalid values', async () => {
     // This clock stands still, so no timeout can end the wait.
     const { a, b } = await startPair({ clock: new ManualClock() });
-    for (const drainMs of [-1, 0.5, 2 ** 31])
+    for (const drainMs of [-1, Number.NaN, 2 ** 31])
       expect(await failureOf(a.transport.close({ drainMs }))).toMatchObject({ code: 'INVALID_ARGUMENT' });
     expect(a.transport.connected()).toEqual(['b']);
     await Promise.all([a.transport.close({ drainMs: 60_000 }), b.transport.close({ drainMs: 60_000 })]);

@@ -19,7 +19,7 @@ function expectOne({ transport, recorder }: TestNode, peer: string): void {
 describe('two nodes that open at the same time', () => {
   it(`end with exactly one connection, ${rounds} times`, async () => {
     const limits = { handshakeBurstPerAddress: 100_000, handshakeBurst: 100_000 };
-    const reconnect = { baseMs: 1, capMs: 2 };
+    const reconnect = { baseMs: 1, delayMsMax: 2 };
     const a = await startNode('a', { limits, reconnect });
     const b = await startNode('b', { limits, reconnect });
     const toA = { a: urlOf(a) };

@@ -105,7 +105,7 @@ export async function startNode(
     listen: { port: 0 },
     peers: {},
     random: new Random(`transport ${id}`),
-    reconnect: { baseMs: 5, capMs: 50 },
+    reconnect: { baseMs: 5, delayMsMax: 50 },
     onEvent: recorder.onEvent,
     ...options,
   });

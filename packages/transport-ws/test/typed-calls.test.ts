@@ -89,7 +89,7 @@ describe('a typed call', () => {
       });
     typedCalls(b.transport, { wait });
     const waiting = typedCalls(a.transport, { wait })('b', 'wait', undefined, { signal: controller.signal });
-    await expect(waiting).rejects.toMatchObject({ code: 'CANCELLED' });
+    await expect(waiting).rejects.toMatchObject({ code: 'ABORTED' });
     await vi.waitFor(() => expect(onAbort).toHaveBeenCalled(), 10_000);
   });
 

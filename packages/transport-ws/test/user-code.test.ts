@@ -238,7 +238,7 @@ describe('a handler of calls', () => {
       return new Uint8Array(0);
     });
     expect(await failureOf(a.transport.call('b', 'wait', bytesOf('x'), { timeoutMs: 50 }))).toMatchObject({
-      code: 'DEADLINE_EXCEEDED',
+      code: 'TIMED_OUT',
     });
     await b.recorder.until(() => b.recorder.events('callbackFailed').length > 0);
     await eventually(() => expect(b.transport.stats().callbackFailures).toBe(3));

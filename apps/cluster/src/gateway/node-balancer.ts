@@ -34,7 +34,7 @@ const slowStartMs = 5_000;
  * back after a second or two, and should then be used again.
  */
 const ejectionMs = 2_000;
-const ejectionMostMs = 60_000;
+const ejectionMsMax = 60_000;
 const checkIntervalMs = 1_000;
 
 /**
@@ -128,7 +128,7 @@ export class NodeBalancer {
   #createBalancer(): { readonly health: EndpointHealth; readonly balancer: Balancer } {
     const health = new EndpointHealth({
       slowStart: { windowMs: slowStartMs },
-      ejection: { ejectionMs, intervalMs: checkIntervalMs, ejectionMostMs },
+      ejection: { ejectionMs, intervalMs: checkIntervalMs, ejectionMsMax },
       // Disables panic mode. That mode would send reads to unhealthy nodes, but here these nodes are known to be
       // unreachable.
       panicShare: 0,

@@ -61,7 +61,7 @@ export class NodeDirectory {
     firstEstimateMs: pollMs,
     acceptablePauseMs: pollMs,
     // A node becomes healthy at its next response. The balancer, not the detector, takes past failures into account.
-    minUpTimeMs: 0,
+    upTimeMsMin: 0,
     verdictsEveryMs: 2 * detectorMs,
   });
   readonly #detectorTimer = setInterval(() => this.#checkDetector(), detectorMs).unref();

@@ -94,7 +94,7 @@ export async function send<Document>(
   } catch (error) {
     const [code, message] =
       error instanceof DOMException && error.name === 'TimeoutError'
-        ? ['TIMEOUT', `The gateway did not respond within ${timeoutMs / 1000} seconds.`]
+        ? ['TIMED_OUT', `The gateway did not respond within ${timeoutMs / 1000} seconds.`]
         : ['GATEWAY_UNREACHABLE', 'The gateway sent no valid response. Check whether it is still running.'];
     return { type: 'problem', code, message, effect, latencyMs: performance.now() - startedMs };
   }

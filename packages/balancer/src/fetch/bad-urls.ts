@@ -10,7 +10,7 @@ export interface RequestLine {
 }
 
 /** Number of failing URLs that are remembered. */
-const urlsMost = 200;
+const urlsMax = 200;
 /** Time for which an answer shows that a server works. */
 const worksMs = 30_000;
 
@@ -40,7 +40,7 @@ export class BadUrls {
     this.#failures.delete(url);
     this.#failures.set(url, failures);
     const [oldest = url] = this.#failures.keys();
-    if (this.#failures.size > urlsMost) this.#failures.delete(oldest);
+    if (this.#failures.size > urlsMax) this.#failures.delete(oldest);
     return [...failures].some(([other, failedAtMs]) => {
       const answeredAtMs = this.#answeredAtMs.get(other) ?? failedAtMs;
       return other !== id && answeredAtMs > failedAtMs && Math.abs(nowMs - answeredAtMs) < worksMs;

@@ -70,11 +70,8 @@ export class Exchange {
     if (this.hasFailingStatus) return this.ended('failure');
     if (this.latencyMs === undefined) return;
     this.#balancing.silentServers.beforeStatus.answered(this.#pick.endpoint.id, this.latencyMs);
-    try {
-      this.#balancing.balancer.answered(this.#pick);
-    } catch {
-      // The caller's health policy threw, which must not affect the request.
-    }
+    const { balancer, runGuarded } = this.#balancing;
+    runGuarded(() => balancer.answered(this.#pick));
   }
 
   /**
@@ -89,7 +86,7 @@ export class Exchange {
     this.result = 'cancelled';
     this.#probe?.ended();
     const latencyMs = this.latencyMs;
-    try {
+    this.#balancing.runGuarded(() => {
       const nowMs = this.#balancing.nowMs();
       const result = this.#judge(
         end === 'cancelled' && isTimeout(this.#signal?.reason) ? 'timeout' : end,
@@ -102,10 +99,7 @@ export class Exchange {
         latencyMs,
       });
       if (result === 'failure') this.#balancing.servers.failed(this.#pick.endpoint, nowMs);
-    } catch {
-      // The caller's clock, strategy or health policy threw. Ignore the exception, so that it does not affect the
-      // request.
-    }
+    });
   }
 
   /** Returns the result for the balancer, in which the failure of a bad URL does not count. */

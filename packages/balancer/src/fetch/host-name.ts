@@ -12,7 +12,7 @@ export const refreshMs = 5000;
 /** Minimum time between lookups that failed requests cause. */
 const recheckMs = 1000;
 /** Time for which a lookup can delay requests. */
-const waitMsMost = 500;
+const waitMsMax = 500;
 
 /** Undici's message on the diagnostics channel `undici:client:sendHeaders`. */
 interface SentHeaders {
@@ -155,7 +155,7 @@ function bypassesProxy(hostname: string): boolean {
 /** Returns a promise that resolves when `end` is called, or when requests have waited long enough for addresses. */
 export function limitedWait(): { readonly promise: Promise<void>; readonly end: () => void } {
   const { promise, resolve } = deferred();
-  const timer = setTimeout(resolve, waitMsMost);
+  const timer = setTimeout(resolve, waitMsMax);
   const end = () => {
     clearTimeout(timer);
     resolve();

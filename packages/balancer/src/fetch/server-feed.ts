@@ -1,5 +1,5 @@
 /** Follows a source of server sets, such as a service registry. */
-import { deferred, onAbort } from '@synod/core/toolkit';
+import { deferred, guarded, onAbort } from '@synod/core/toolkit';
 import { NoServerError, type Server } from './server.js';
 
 type Servers = readonly (string | URL | Server)[];
@@ -27,7 +27,7 @@ export class ServerFeed {
     onError?: (error: unknown) => void,
   ) {
     this.#sets = source[Symbol.asyncIterator]();
-    this.#onError = onError;
+    this.#onError = onError && guarded('onSourceError of balancedFetch', onError);
     this.#follow(update).catch(this.#fail);
   }
 
@@ -65,9 +65,6 @@ export class ServerFeed {
 
   readonly #fail = (error: unknown): void => {
     this.#first.reject(error);
-    // An exception of the listener must not end the updates or the process.
-    Promise.resolve(error)
-      .then(this.#onError)
-      .catch(() => {});
+    this.#onError?.(error);
   };
 }

@@ -1,5 +1,5 @@
 /** The servers that the caller gave, with each host name replaced by its addresses once they are known. */
-import { checkEndpoints, weightLeast } from '../endpoint.js';
+import { checkEndpoints, weightMin } from '../endpoint.js';
 import { withHost } from './headers.js';
 import { HostName, limitedWait, refreshMs } from './host-name.js';
 import { endpointsOf, type Server, type ServerEndpoint } from './server.js';
@@ -109,8 +109,7 @@ export class ServerSet {
       if (origins.length === 0) return [endpoint];
       const { id, weight: whole = 1 } = endpoint;
       // A single name has no share to keep, and constant weights keep the keys of `RingHash` in place.
-      const weight =
-        whole === 0 || given.length === 1 ? whole : Math.max(weightLeast, whole / origins.length);
+      const weight = whole === 0 || given.length === 1 ? whole : Math.max(weightMin, whole / origins.length);
       return origins.map((connectTo) => ({ connectTo, ...endpoint, id: `${id} at ${connectTo}`, weight }));
     });
   }

@@ -4,9 +4,11 @@ import { InvalidArgumentError } from '@synod/core';
 import {
   describeAsyncValue,
   describeValue,
+  guarded,
   parseFunction,
   parseFunctions,
   parseKnown,
+  parseTimeout,
 } from '@synod/core/toolkit';
 import { Balancer } from '../balancer.js';
 import { EndpointHealth } from '../health/endpoint-health.js';
@@ -14,7 +16,6 @@ import type { Health } from '../health/health.js';
 import type { Pick } from '../pick.js';
 import type { Hedging, RetryBudget } from '../retries.js';
 import type { Strategy } from '../strategies/strategy.js';
-import { checkDelay } from '../value-checks.js';
 import { BadUrls, type RequestLine } from './bad-urls.js';
 import { endpointsOf, NoServerError, type Server, type ServerEndpoint } from './server.js';
 import { ServerSet } from './server-set.js';
@@ -73,6 +74,8 @@ export interface Balancing extends Required<Omit<BalancingOptions, 'strategy'>> 
   readonly balancer: Balancer<ServerEndpoint>;
   readonly servers: ServerSet;
   readonly badUrls: BadUrls;
+  /** Runs code that calls the user's clock, strategy or health policy. An exception only causes a warning. */
+  readonly runGuarded: (task: () => void) => void;
   /** For requests that were given up before their status line, and for those that timed out in their body. */
   readonly silentServers: Readonly<Record<'beforeStatus' | 'inBody', SilentServers>>;
 }
@@ -111,6 +114,7 @@ export function resolveBalancing(
     servers: new ServerSet(endpoints, apply, nowMs),
     health,
     badUrls,
+    runGuarded: guarded('nowMs, strategy or health of a balancer', (task) => task()),
     silentServers,
     nowMs,
     // An async `isFailure` would return a promise, which is truthy: every response would count as a failure.
@@ -144,7 +148,7 @@ export function checkFetchOptions(options: BalancedFetchOptions): void {
   if (budget !== undefined) parseFunctions(budget, 'budget', ['request', 'tryRetry']);
   if (hedging !== undefined) parseFunctions(hedging, 'hedging', ['answered', 'tryHedge']);
   if (sends !== undefined) parseFunction(sends, 'fetch');
-  if (attemptTimeoutMs !== undefined) checkDelay('attemptTimeoutMs', attemptTimeoutMs);
+  if (attemptTimeoutMs !== undefined) parseTimeout(attemptTimeoutMs, 'attemptTimeoutMs');
 }
 
 const typeTexts = {

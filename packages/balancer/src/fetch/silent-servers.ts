@@ -12,9 +12,9 @@ interface Silence {
 }
 
 /** Number of abandoned requests in a row that are put down to chance. */
-const abandonedMost = 2;
+const abandonedMax = 2;
 /** The same, if no other server has answered meanwhile. That may be only because no other server was picked. */
-const abandonedAloneMost = 5;
+const abandonedAloneMax = 5;
 
 /** Decides whether an abandoned request counts as a failure of its server. */
 export class SilentServers {
@@ -36,9 +36,9 @@ export class SilentServers {
     const silence = this.#byId.get(id) ?? { abandoned: 0, answersBefore: this.#answers };
     this.#byId.set(id, silence);
     silence.abandoned++;
-    if (this.#answers > silence.answersBefore) return silence.abandoned > abandonedMost;
+    if (this.#answers > silence.answersBefore) return silence.abandoned > abandonedMax;
     // If other servers are silent too, they may all be equally slow.
-    return this.#byId.size === 1 && silence.abandoned > abandonedAloneMost;
+    return this.#byId.size === 1 && silence.abandoned > abandonedAloneMax;
   }
 
   /** Forgets the servers that have left the set. */

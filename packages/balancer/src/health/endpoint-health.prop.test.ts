@@ -47,7 +47,7 @@ it('ejected and unhealthy endpoints are picked only in a panic or as a last reso
       fc.boolean(),
       fc.constantFrom(0, 0.3, 0.5),
       fc.constantFrom(0, 0.2, 1),
-      (steps, strategy, slowly, panicShare, ejectedShareMost) => {
+      (steps, strategy, slowly, panicShare, ejectedShareMax) => {
         const health: EndpointHealth = new EndpointHealth({
           panicShare,
           onEvent: (event) => {
@@ -56,9 +56,9 @@ it('ejected and unhealthy endpoints are picked only in a panic or as a last reso
               .status()
               .filter(({ ejectedUntilMs }) => ejectedUntilMs !== undefined).length;
             if (event.type === 'ejected' && event.reason !== 'trialFailed')
-              expect((ejected - 1) / health.status().length).toBeLessThan(ejectedShareMost);
+              expect((ejected - 1) / health.status().length).toBeLessThan(ejectedShareMax);
           },
-          ejection: { ejectedShareMost, consecutiveFailures: 2, intervalMs: 2_000, ejectionMs: 3_000 },
+          ejection: { ejectedShareMax, consecutiveFailures: 2, intervalMs: 2_000, ejectionMs: 3_000 },
           ...(slowly ? { slowStart: { windowMs: 5_000 } } : {}),
         });
         const endpoints = (count: number) => Array.from({ length: count }, (_, id) => ({ id: `${id}` }));

@@ -114,16 +114,16 @@ describe('the number of ejected endpoints', () => {
   });
 
   it('is at most one of ten if the share is 0.1', () => {
-    const fleet = new Fleet({ ejection: { ejectedShareMost: 0.1 } });
+    const fleet = new Fleet({ ejection: { ejectedShareMax: 0.1 } });
     fleet.serve(500, (id) => id < 'd');
     expect(fleet.events.filter(({ type }) => type === 'ejected')).toHaveLength(1);
   });
 
   it('is 0 if the share is 0, and may otherwise always be 1', () => {
-    const none = new Fleet({ ejection: { ejectedShareMost: 0 } });
+    const none = new Fleet({ ejection: { ejectedShareMax: 0 } });
     none.serve(100, (id) => id === 'a');
     expect(none.events).toEqual([]);
-    const three = new Fleet({ ejection: { ejectedShareMost: 0.01 } }, ['a', 'b', 'c']);
+    const three = new Fleet({ ejection: { ejectedShareMax: 0.01 } }, ['a', 'b', 'c']);
     three.serve(100, (id) => id !== 'c');
     expect(three.events.filter(({ type }) => type === 'ejected')).toHaveLength(1);
   });
@@ -280,8 +280,8 @@ describe('a slow start', () => {
   });
 });
 
-it('no endpoint has more requests in flight than inFlightMost', () => {
-  const fleet = new Fleet({ inFlightMost: 2 }, ['a', 'b']);
+it('no endpoint has more requests in flight than inFlightMax', () => {
+  const fleet = new Fleet({ inFlightMax: 2 }, ['a', 'b']);
   const open = [fleet.pick(), fleet.pick(), fleet.pick(), fleet.pick()];
   expect(fleet.balancer.pick({ nowMs: 0 })).toEqual({ type: 'none', reason: 'unavailable' });
   const [first] = open;
@@ -308,12 +308,12 @@ describe('a changed set of endpoints', () => {
 it.each([
   [{ panicShare: 2 }, 'panicShare is 2: it must be a number from 0 to 1'],
   [{ trialRequests: 0 }, 'trialRequests is 0: it must be an integer from 1 to'],
-  [{ inFlightMost: 1.5 }, 'inFlightMost is 1.5'],
+  [{ inFlightMax: 1.5 }, 'inFlightMax is 1.5'],
   [{ slowStart: { windowMs: 0 } }, 'slowStart.windowMs is 0: it must be a number above 0'],
   [{ ejection: { intervalMs: Number.NaN } }, 'ejection.intervalMs is NaN'],
   [{ ejection: { consecutiveFailures: -1 } }, 'ejection.consecutiveFailures is -1'],
   [{ ejection: { successRate: { deviationFactor: -1 } } }, 'ejection.successRate.deviationFactor is -1'],
-  [{ ejection: { successRate: { requestsLeast: 0 } } }, 'ejection.successRate.requestsLeast is 0'],
+  [{ ejection: { successRate: { requestsMin: 0 } } }, 'ejection.successRate.requestsMin is 0'],
 ] satisfies [EndpointHealthOptions, string][])('%j is rejected', (options, message) => {
   expect(() => new EndpointHealth(options)).toThrow(message);
 });

@@ -6,7 +6,7 @@
  * What the policy knows can be out of date: an ejected endpoint may have restarted long ago. So by default it only
  * orders the endpoints and never fails a request: one that has no fit endpoint left gets an unfit one as a last resort.
  */
-import { CallbackGuard, parseChoice } from '@synod/core/toolkit';
+import { guarded, parseChoice } from '@synod/core/toolkit';
 import type { Slot } from '../endpoint.js';
 import type { Outcome } from '../pick.js';
 import { isNumber } from '../value-checks.js';
@@ -27,9 +27,6 @@ type Reason = Extract<HealthEvent, { readonly type: 'ejected' }>['reason'];
  * this many requests per ejected endpoint, so that trials are at most 1 % of the requests.
  */
 const requestsPerEarlyTrial = 100;
-
-/** Discards the exceptions of event listeners, which must neither fail a request nor end the process. */
-const listenerGuard = new CallbackGuard(() => {});
 
 /** Health of one endpoint. */
 export interface EndpointHealthStatus {
@@ -69,7 +66,7 @@ export interface EndpointHealthStatus {
  */
 export class EndpointHealth implements Health {
   readonly #settings: HealthSettings;
-  readonly #onEvent: ((event: HealthEvent) => void) | undefined;
+  readonly #emit: (event: HealthEvent) => void;
   #records = new Map<Slot, EndpointRecord>();
   #verdicts: HealthVerdicts | undefined;
   #sweptAtMs: number | undefined;
@@ -85,7 +82,7 @@ export class EndpointHealth implements Health {
   /** @throws InvalidArgumentError that names the first option that is out of range. */
   constructor(options: EndpointHealthOptions = {}) {
     this.#settings = settleHealth(options);
-    this.#onEvent = options.onEvent;
+    this.#emit = guarded('onEvent of EndpointHealth', options.onEvent ?? (() => {}));
   }
 
   /**
@@ -195,7 +192,7 @@ export class EndpointHealth implements Health {
     record.latestPick = ++this.#picks;
     record.wasPickedWhileEjected = record.ejectedAtMs !== undefined;
     if (record.isOnTrial) record.trialInFlight++;
-    if (record.isOnTrial || this.#settings.inFlightMost !== undefined) this.#write(record);
+    if (record.isOnTrial || this.#settings.inFlightMax !== undefined) this.#write(record);
   }
 
   /** {@inheritDoc Health.answered} */
@@ -220,7 +217,7 @@ export class EndpointHealth implements Health {
     if (result === 'failure' && wasAnswered) record.countBrokenAnswer();
     if (isComplete && !wasAnswered) this.#succeeded(record);
     else if (result === 'failure') this.#failed(record);
-    if (record.isOnTrial || this.#settings.inFlightMost !== undefined) this.#write(record);
+    if (record.isOnTrial || this.#settings.inFlightMax !== undefined) this.#write(record);
   }
 
   #succeeded(record: EndpointRecord): void {
@@ -289,7 +286,7 @@ export class EndpointHealth implements Health {
    * after it, so that even a small set can eject one endpoint.
    */
   #mayEject(): boolean {
-    const most = this.#settings.ejection?.ejectedShareMost ?? 0;
+    const most = this.#settings.ejection?.ejectedShareMax ?? 0;
     return this.#ejected.size / this.#records.size < most;
   }
 
@@ -317,8 +314,8 @@ export class EndpointHealth implements Health {
   }
 
   #ejectionMs({ ejections }: EndpointRecord): number {
-    const { ejectionMs = 0, ejectionMostMs = 0 } = this.#settings.ejection ?? {};
-    return Math.min(ejectionMs * ejections, ejectionMostMs);
+    const { ejectionMs = 0, ejectionMsMax = 0 } = this.#settings.ejection ?? {};
+    return Math.min(ejectionMs * ejections, ejectionMsMax);
   }
 
   #startSlowStart(record: EndpointRecord): void {
@@ -400,8 +397,8 @@ export class EndpointHealth implements Health {
   }
 
   #isAtLimit({ slot }: EndpointRecord): boolean {
-    const { inFlightMost } = this.#settings;
-    return inFlightMost !== undefined && (this.#verdicts?.inFlight(slot) ?? 0) >= inFlightMost;
+    const { inFlightMax } = this.#settings;
+    return inFlightMax !== undefined && (this.#verdicts?.inFlight(slot) ?? 0) >= inFlightMax;
   }
 
   #statusOf(record: EndpointRecord): EndpointHealthStatus {
@@ -422,10 +419,6 @@ export class EndpointHealth implements Health {
     if (record.ejectedAtMs !== undefined) return 'ejected';
     if (record.isOnTrial) return 'trial';
     return record.startedAtMs === undefined ? 'fit' : 'starting';
-  }
-
-  #emit(event: HealthEvent): void {
-    listenerGuard.run('onEvent', () => this.#onEvent?.(event));
   }
 }
 

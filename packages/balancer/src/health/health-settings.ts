@@ -24,13 +24,13 @@ export interface EjectionOptions {
    */
   readonly ejectionMs?: number;
   /** Maximum duration of an ejection, in milliseconds; at least `ejectionMs`. Default 300,000. */
-  readonly ejectionMostMs?: number;
+  readonly ejectionMsMax?: number;
   /**
    * Limit on the fraction of ejected endpoints, from 0 to 1. Once it is reached, no more are ejected. With any value
    * above 0, one endpoint can always be ejected. Default 1: no limit, because a limit keeps dead endpoints in use, and
    * ejected endpoints remain available as a last resort.
    */
-  readonly ejectedShareMost?: number;
+  readonly ejectedShareMax?: number;
 }
 
 /** Settings of {@link EndpointHealth}. */
@@ -47,7 +47,7 @@ export interface EndpointHealthOptions {
    * Maximum number of requests in flight to one endpoint. An endpoint at this limit is not picked. A positive
    * integer. Default: no limit.
    */
-  readonly inFlightMost?: number | undefined;
+  readonly inFlightMax?: number | undefined;
   /**
    * Slow start for endpoints that are added after the initial set, or that become healthy again. Default: they get
    * their full weight immediately.
@@ -65,8 +65,8 @@ export interface EndpointHealthOptions {
   /** What to do in panic mode. `useAll` (default) treats all endpoints as healthy, and `useNone` picks no endpoint. */
   readonly whenInPanic?: 'useAll' | 'useNone';
   /**
-   * Called for each health event, synchronously within the call that caused the event. Exceptions thrown by the
-   * listener are discarded.
+   * Called for each health event, synchronously within the call that caused the event. If the listener throws, the call
+   * continues, and the first exception becomes a process warning.
    */
   readonly onEvent?: (event: HealthEvent) => void;
 }
@@ -107,17 +107,17 @@ export function settleHealth(options: EndpointHealthOptions) {
   parseKnown(options, 'options', [
     'ejection',
     'trialRequests',
-    'inFlightMost',
+    'inFlightMax',
     'slowStart',
     'panicShare',
     'whenInPanic',
     'onEvent',
   ]);
   const hasPanicMode = options.panicShare !== undefined || options.whenInPanic !== undefined;
-  const { slowStart, inFlightMost, panicShare = hasPanicMode ? 0.5 : 0, whenInPanic = 'useAll' } = options;
+  const { slowStart, inFlightMax, panicShare = hasPanicMode ? 0.5 : 0, whenInPanic = 'useAll' } = options;
   const trialRequests = 'trialRequests' in options ? options.trialRequests : 1;
   if (trialRequests !== undefined) parseInteger(trialRequests, 'trialRequests', 1);
-  if (inFlightMost !== undefined) parseInteger(inFlightMost, 'inFlightMost', 1);
+  if (inFlightMax !== undefined) parseInteger(inFlightMax, 'inFlightMax', 1);
   parseNumber(panicShare, 'panicShare', 0, 1);
   parseChoice(whenInPanic, 'whenInPanic', ['useAll', 'useNone']);
   const { onEvent } = options;
@@ -126,7 +126,7 @@ export function settleHealth(options: EndpointHealthOptions) {
   return {
     ejection: ejection === undefined ? undefined : settleEjection(ejection),
     trialRequests,
-    inFlightMost,
+    inFlightMax,
     slowStart: slowStart === undefined ? undefined : settleSlowStart(slowStart),
     panicShare,
     usesAllInPanic: whenInPanic === 'useAll',
@@ -140,11 +140,11 @@ function settleEjection(options: EjectionOptions) {
     'successRate',
     'intervalMs',
     'ejectionMs',
-    'ejectionMostMs',
-    'ejectedShareMost',
+    'ejectionMsMax',
+    'ejectedShareMax',
   ]);
   const ejectionMs = checkTime('ejection.ejectionMs', options.ejectionMs ?? 30_000);
-  const ejectionMostMs = checkTime('ejection.ejectionMostMs', options.ejectionMostMs ?? 300_000);
+  const ejectionMsMax = checkTime('ejection.ejectionMsMax', options.ejectionMsMax ?? 300_000);
   const consecutiveFailures = 'consecutiveFailures' in options ? options.consecutiveFailures : 5;
   if (consecutiveFailures !== undefined) parseInteger(consecutiveFailures, 'ejection.consecutiveFailures', 1);
   const successRate = 'successRate' in options ? options.successRate : {};
@@ -153,17 +153,17 @@ function settleEjection(options: EjectionOptions) {
     successRate: successRate === undefined ? undefined : settleSuccessRate(successRate),
     intervalMs: checkTime('ejection.intervalMs', options.intervalMs ?? 10_000),
     ejectionMs,
-    ejectionMostMs: Math.max(ejectionMs, ejectionMostMs),
-    ejectedShareMost: parseNumber(options.ejectedShareMost ?? 1, 'ejection.ejectedShareMost', 0, 1),
+    ejectionMsMax: Math.max(ejectionMs, ejectionMsMax),
+    ejectedShareMax: parseNumber(options.ejectedShareMax ?? 1, 'ejection.ejectedShareMax', 0, 1),
   };
 }
 
 function settleSuccessRate(options: Partial<SuccessRateSettings>): SuccessRateSettings {
   const name = 'ejection.successRate';
-  parseKnown(options, name, ['deviationFactor', 'endpointsLeast', 'requestsLeast']);
+  parseKnown(options, name, ['deviationFactor', 'endpointsMin', 'requestsMin']);
   return {
     deviationFactor: parseNumber(options.deviationFactor ?? 1.9, `${name}.deviationFactor`, 0),
-    endpointsLeast: parseInteger(options.endpointsLeast ?? 5, `${name}.endpointsLeast`, 1),
-    requestsLeast: parseInteger(options.requestsLeast ?? 100, `${name}.requestsLeast`, 1),
+    endpointsMin: parseInteger(options.endpointsMin ?? 5, `${name}.endpointsMin`, 1),
+    requestsMin: parseInteger(options.requestsMin ?? 100, `${name}.requestsMin`, 1),
   };
 }

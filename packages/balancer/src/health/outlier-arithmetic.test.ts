@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { isBelowSuccessRate, successRateBound } from './outlier-arithmetic.js';
 
-const rule = { deviationFactor: 1.9, endpointsLeast: 5, requestsLeast: 100 };
+const rule = { deviationFactor: 1.9, endpointsMin: 5, requestsMin: 100 };
 const counts = (successes: number, failures: number) => ({ successes, failures });
 
 describe('success rates', () => {
@@ -20,6 +20,6 @@ describe('success rates', () => {
     expect(bound).toBeCloseTo(0.6, 12);
     expect(isBelowSuccessRate(counts(60, 40), (bound ?? 0) - 1e-12, rule)).toBe(false);
     expect(successRateBound([...alike.slice(1), counts(99, 0)], rule)).toBeUndefined();
-    expect(successRateBound([], { ...rule, endpointsLeast: 0 })).toBeUndefined();
+    expect(successRateBound([], { ...rule, endpointsMin: 0 })).toBeUndefined();
   });
 });

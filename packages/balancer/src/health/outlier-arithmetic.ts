@@ -16,9 +16,9 @@ export interface SuccessRateSettings {
   /** Number of standard deviations that a success rate may be below the mean. Default 1.9. */
   readonly deviationFactor: number;
   /** Minimum number of endpoints with enough requests for the rule to apply. Default 5. */
-  readonly endpointsLeast: number;
+  readonly endpointsMin: number;
   /** Minimum number of requests in the interval for an endpoint to be considered. Default 100. */
-  readonly requestsLeast: number;
+  readonly requestsMin: number;
 }
 
 /**
@@ -31,20 +31,20 @@ export interface SuccessRateSettings {
  */
 export function successRateBound(
   all: readonly IntervalCounts[],
-  { deviationFactor, endpointsLeast, requestsLeast }: SuccessRateSettings,
+  { deviationFactor, endpointsMin, requestsMin }: SuccessRateSettings,
 ): number | undefined {
   let count = 0;
   let sum = 0;
   let squares = 0;
   for (const { successes, failures } of all) {
     const requests = successes + failures;
-    if (requests < requestsLeast || requests === 0) continue;
+    if (requests < requestsMin || requests === 0) continue;
     const rate = successes / requests;
     count++;
     sum += rate;
     squares += rate * rate;
   }
-  if (count < endpointsLeast || count === 0) return undefined;
+  if (count < endpointsMin || count === 0) return undefined;
   const mean = sum / count;
   const variance = Math.max(0, squares / count - mean * mean);
   return mean - deviationFactor * Math.sqrt(variance);
@@ -59,8 +59,8 @@ export function successRateBound(
 export function isBelowSuccessRate(
   { successes, failures }: IntervalCounts,
   bound: number,
-  { requestsLeast }: SuccessRateSettings,
+  { requestsMin }: SuccessRateSettings,
 ): boolean {
   const requests = successes + failures;
-  return requests >= requestsLeast && requests > 0 && successes / requests < bound;
+  return requests >= requestsMin && requests > 0 && successes / requests < bound;
 }

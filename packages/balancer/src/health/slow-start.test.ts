@@ -11,7 +11,7 @@ it('follows the formula of Envoy: max(least, (max(t, 1 s) / window) ^ (1 / aggre
 });
 
 it('never decreases, and is never 0', () => {
-  const settings = settleSlowStart({ windowMs: 7_777, aggression: 0.3, shareLeast: 0 });
+  const settings = settleSlowStart({ windowMs: 7_777, aggression: 0.3, shareMin: 0 });
   let before = 0;
   for (let elapsedMs = 0; elapsedMs < 8_000; elapsedMs += 13) {
     const share = slowStartShare(elapsedMs, settings);

@@ -10,7 +10,7 @@ export interface SlowStartOptions {
   /** Shape of the increase, above 0: 1 is linear, greater values rise faster at first. Default 1. */
   readonly aggression?: number;
   /** Initial fraction of the weight, above 0 and up to 1. Default 0.1. */
-  readonly shareLeast?: number;
+  readonly shareMin?: number;
 }
 
 /** Settings of a slow start with the defaults filled in. */
@@ -27,29 +27,29 @@ const steps = 20;
  * @throws InvalidArgumentError that names the first option that is out of range.
  */
 export function settleSlowStart(options: SlowStartOptions): SlowStartSettings {
-  parseKnown(options, 'slowStart', ['windowMs', 'aggression', 'shareLeast']);
-  const { windowMs, aggression = 1, shareLeast = 0.1 } = options;
+  parseKnown(options, 'slowStart', ['windowMs', 'aggression', 'shareMin']);
+  const { windowMs, aggression = 1, shareMin = 0.1 } = options;
   checkTime('slowStart.windowMs', windowMs);
   checkTime('slowStart.aggression', aggression);
-  parseNumber(shareLeast, 'slowStart.shareLeast', 0, 1);
-  return { windowMs, aggression, shareLeast: Math.max(shareLeast, Number.EPSILON) };
+  parseNumber(shareMin, 'slowStart.shareMin', 0, 1);
+  return { windowMs, aggression, shareMin: Math.max(shareMin, Number.EPSILON) };
 }
 
 /**
- * Returns the current fraction of the weight: `max(shareLeast, (max(elapsed, 1 s) / window) ^ (1 / aggression))`, as in
+ * Returns the current fraction of the weight: `max(shareMin, (max(elapsed, 1 s) / window) ^ (1 / aggression))`, as in
  * Envoy's documentation. The fraction rises in twenty discrete steps.
  *
  * @returns Above 0, up to 1.
  */
 export function slowStartShare(
   elapsedMs: number,
-  { windowMs, aggression, shareLeast }: SlowStartSettings,
+  { windowMs, aggression, shareMin }: SlowStartSettings,
 ): number {
   if (elapsedMs >= windowMs) return 1;
   const stepMs = windowMs / steps;
   const stepped = Math.floor(elapsedMs / stepMs) * stepMs;
   const factor = Math.min(1, Math.max(stepped, 1_000) / windowMs);
-  return Math.min(1, Math.max(shareLeast, factor ** (1 / aggression)));
+  return Math.min(1, Math.max(shareMin, factor ** (1 / aggression)));
 }
 
 /** Returns the time between two steps, in milliseconds. */

@@ -37,23 +37,23 @@ describe('verdicts', () => {
     ]);
   });
 
-  it('restores it only after it was up for minUpTimeMs', () => {
-    const detector = steady({ minUpTimeMs: 300 });
+  it('restores it only after it was up for upTimeMsMin', () => {
+    const detector = steady({ upTimeMsMin: 300 });
     detector.verdicts(12_000);
     expect(beat(detector, 12_000, 12_200)).toEqual([]);
     expect(beat(detector, 12_300, 12_300)).toEqual(['restored']);
   });
 
   it('restarts that period if the peer becomes silent again, so that the verdict does not flap', () => {
-    const detector = steady({ minUpTimeMs: 1000 });
+    const detector = steady({ upTimeMsMin: 1000 });
     detector.verdicts(12_000);
     const types = [12_000, 13_200, 14_400].flatMap((from) => beat(detector, from, from + 500));
     expect(types).toEqual([]);
     expect(beat(detector, 15_600, 16_600)).toEqual(['restored']);
   });
 
-  it('restores it at the first heartbeat if minUpTimeMs is 0', () => {
-    const detector = steady({ minUpTimeMs: 0 });
+  it('restores it at the first heartbeat if upTimeMsMin is 0', () => {
+    const detector = steady({ upTimeMsMin: 0 });
     detector.verdicts(12_000);
     expect(beat(detector, 12_000, 12_000)).toEqual(['restored']);
   });
@@ -168,9 +168,9 @@ describe('limits', () => {
     { threshold: Number.NaN },
     { windowSize: 1 },
     { firstEstimateMs: 0 },
-    { minDeviationMs: -1 },
+    { deviationMsMin: -1 },
     { acceptablePauseMs: Number.POSITIVE_INFINITY },
-    { minUpTimeMs: -1 },
+    { upTimeMsMin: -1 },
     { verdictsEveryMs: 0 },
     { peersMax: 0.5 },
   ])('rejects %o', (options) => {
@@ -199,7 +199,7 @@ describe('properties', () => {
   const options = fc.record({
     form: fc.constantFrom('normal' as const, 'exponential' as const),
     windowSize: fc.integer({ min: 2, max: 50 }),
-    minUpTimeMs: fc.nat(5000),
+    upTimeMsMin: fc.nat(5000),
   });
 
   function run(settings: PhiOptions, calls: readonly { kind: string; step: number; peer: string }[]): string {

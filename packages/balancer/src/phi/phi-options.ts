@@ -16,7 +16,7 @@ export interface PhiOptions {
    * Lower limit of the standard deviation, above 0. Without this limit, very regular heartbeats would turn a slight
    * delay into a failure. Default a tenth of `firstEstimateMs`.
    */
-  readonly minDeviationMs?: number;
+  readonly deviationMsMin?: number;
   /**
    * Additional silence that is tolerated, to allow for lost heartbeats and pauses of the peer. At least 0. Default
    * three times `firstEstimateMs`.
@@ -26,7 +26,7 @@ export interface PhiOptions {
    * A suspected peer is trusted again once it has sent regular heartbeats for this long. At least 0. Reduces flapping.
    * Default twice `firstEstimateMs`.
    */
-  readonly minUpTimeMs?: number;
+  readonly upTimeMsMin?: number;
   /**
    * Interval at which the caller calls `verdicts`. If this is set and a call is late, the delay counts as a pause of
    * this process, as in Cassandra. Then {@link PhiAccrualDetector.localPause} need not be called. Default: not set.
@@ -54,9 +54,9 @@ export function parsePhiOptions(options: PhiOptions): PhiSettings {
     'threshold',
     'windowSize',
     'firstEstimateMs',
-    'minDeviationMs',
+    'deviationMsMin',
     'acceptablePauseMs',
-    'minUpTimeMs',
+    'upTimeMsMin',
     'verdictsEveryMs',
     'peersMax',
   ]);
@@ -66,9 +66,9 @@ export function parsePhiOptions(options: PhiOptions): PhiSettings {
     threshold: parseNumber(options.threshold ?? 8, 'threshold', Number.MIN_VALUE, 1e9),
     windowSize: parseInteger(options.windowSize ?? 1000, 'windowSize', 2, 100_000),
     firstEstimateMs,
-    minDeviationMs: parseMs(options.minDeviationMs ?? firstEstimateMs / 10, 'minDeviationMs', msMin / 10),
+    deviationMsMin: parseMs(options.deviationMsMin ?? firstEstimateMs / 10, 'deviationMsMin', msMin / 10),
     acceptablePauseMs: parseMs(options.acceptablePauseMs ?? 3 * firstEstimateMs, 'acceptablePauseMs', 0),
-    minUpTimeMs: parseMs(options.minUpTimeMs ?? 2 * firstEstimateMs, 'minUpTimeMs', 0),
+    upTimeMsMin: parseMs(options.upTimeMsMin ?? 2 * firstEstimateMs, 'upTimeMsMin', 0),
     verdictsEveryMs:
       options.verdictsEveryMs === undefined
         ? Number.POSITIVE_INFINITY

@@ -147,7 +147,7 @@ export class WatchedPeer {
       return undefined;
     }
     const upMs = nowMs - this.#upSinceMs;
-    if (upMs < this.#settings.minUpTimeMs) return undefined;
+    if (upMs < this.#settings.upTimeMsMin) return undefined;
     this.#suspectedAtMs = undefined;
     this.#upSinceMs = undefined;
     const suspectedForMs = nowMs - suspectedAtMs;
@@ -172,7 +172,7 @@ export class WatchedPeer {
   }
 
   #statistics(): IntervalStatistics {
-    return this.#window.statistics(this.#settings.minDeviationMs);
+    return this.#window.statistics(this.#settings.deviationMsMin);
   }
 }
 

@@ -22,14 +22,14 @@ interface Entry extends TurnEntry {
   weightBeforeErrors: number;
   /** The same while the endpoint has no recent error, otherwise 0. */
   workingWeight: number;
-  /** Turns passed on minus turns taken over, within ± {@link owedMost}. */
+  /** Turns passed on minus turns taken over, within ± {@link owedMax}. */
   owed: number;
-  /** Requests in a row that did not succeed, up to {@link missesMost}. */
+  /** Requests in a row that did not succeed, up to {@link missesMax}. */
   misses: number;
 }
 
-const owedMost = 16;
-const missesMost = 3;
+const owedMax = 16;
+const missesMax = 3;
 
 /**
  * Gives endpoints turns in proportion to their weights, at any load, with three corrections:
@@ -95,8 +95,8 @@ export class AdaptiveRoundRobin implements Strategy {
     if (!isBusy) return due.slot;
     const other = this.#drawOther(due);
     if (other === undefined || !takesTurn(view, other, due)) return due.slot;
-    due.owed = Math.min(owedMost, due.owed + 1);
-    other.owed = Math.max(-owedMost, other.owed - 1);
+    due.owed = Math.min(owedMax, due.owed + 1);
+    other.owed = Math.max(-owedMax, other.owed - 1);
     return other.slot;
   }
 
@@ -104,7 +104,7 @@ export class AdaptiveRoundRobin implements Strategy {
   ended(slot: Slot, result: Outcome['result'], latencyMs: number): void {
     const entry = this.#bySlot[slot];
     if (entry === undefined || this.#view === undefined) return;
-    entry.misses = result === 'success' ? 0 : Math.min(missesMost, entry.misses + 1);
+    entry.misses = result === 'success' ? 0 : Math.min(missesMax, entry.misses + 1);
     if (result === 'cancelled') return;
     if (result === 'success') {
       entry.errors.succeeded();

@@ -70,8 +70,8 @@ const inTurn: readonly (readonly [string, number, (random: Random) => Strategy])
   ['AdaptiveRoundRobin', 6, (random) => new AdaptiveRoundRobin({ random })],
 ];
 
-describe.each(inTurn)('%s', (_, awayMost, create) => {
-  it(`gives each endpoint its new share at once, to within ${awayMost} picks`, () => {
+describe.each(inTurn)('%s', (_, awayMax, create) => {
+  it(`gives each endpoint its new share at once, to within ${awayMax} picks`, () => {
     fc.assert(
       fc.property(scenario, ({ seed, past, last }) => {
         const balancer = balancerWithPast(create(new Random(seed)), past, last);
@@ -83,7 +83,7 @@ describe.each(inTurn)('%s', (_, awayMost, create) => {
           for (const each of endpoints) {
             if (each.id === picked) each.count += 1;
             const away = Math.abs(each.count - turn * each.share);
-            beyond = Math.max(beyond, away - awayMost);
+            beyond = Math.max(beyond, away - awayMax);
           }
         }
         expect(beyond).toBeLessThan(1e-6);

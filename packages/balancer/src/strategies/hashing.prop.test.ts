@@ -145,11 +145,9 @@ describe.each(all)('%s', (_, create) => {
 
 describe('ring hash', () => {
   it('rejects a ring with more points than allowed, and keeps its state', () => {
-    const strategy = new RingHash({ random, pointsPerWeight: 10, pointsMost: 50 });
+    const strategy = new RingHash({ random, pointsPerWeight: 10, pointsMax: 50 });
     const balancer = new Balancer({ endpoints: endpoints(5), strategy });
-    expect(() => balancer.update(endpoints(6))).toThrow(
-      'the ring would have 60 points, but pointsMost is 50',
-    );
+    expect(() => balancer.update(endpoints(6))).toThrow('the ring would have 60 points, but pointsMax is 50');
     expect(balancer.status()).toHaveLength(5);
   });
 

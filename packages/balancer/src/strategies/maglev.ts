@@ -20,7 +20,7 @@ export interface MaglevOptions extends HashOptions {
 }
 
 /** Same limit as Envoy's `MaglevLbConfig.table_size`. */
-const tableSizeMost = 5_000_011;
+const tableSizeMax = 5_000_011;
 
 /**
  * Sends the same key to the same endpoint, and gives each endpoint almost exactly its share of the keys. The keys of an
@@ -95,9 +95,9 @@ function next(place: number, skip: number, size: number): number {
 }
 
 function checkSize(size: number): number {
-  if (Number.isInteger(size) && size >= 2 && size <= tableSizeMost && isPrime(size)) return size;
+  if (Number.isInteger(size) && size >= 2 && size <= tableSizeMax && isPrime(size)) return size;
   throw new InvalidArgumentError(
-    `tableSize is ${size}: it must be a prime from 2 to ${tableSizeMost}, such as 65537 or 655373`,
+    `tableSize is ${size}: it must be a prime from 2 to ${tableSizeMax}, such as 65537 or 655373`,
   );
 }
 

@@ -33,7 +33,7 @@ export interface PeakEwmaOptions {
  * Maximum number of random draws before falling back to a linear search. The fallback is needed only when most
  * endpoints cannot be picked.
  */
-const drawsMost = 8;
+const drawsMax = 8;
 
 /** Cost of an endpoint that has a request in flight but has never answered, in milliseconds: more than any latency. */
 const unknownCostMs = 1e15;
@@ -117,7 +117,7 @@ export class PeakEwma implements Strategy {
   /** Draws an endpoint that can be picked and is not among the `count` that were already drawn. */
   #another(view: EndpointView, count: number): Slot {
     const { slots } = view;
-    for (let draw = 0; draw < drawsMost; draw++) {
+    for (let draw = 0; draw < drawsMax; draw++) {
       const slot = slots[Math.floor(this.#random.float() * slots.length)] ?? noSlot;
       if (slot !== noSlot && this.#isNew(view, slot, count)) return slot;
     }

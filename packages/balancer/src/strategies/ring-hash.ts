@@ -18,11 +18,11 @@ export interface RingHashOptions extends HashOptions {
    */
   readonly pointsPerWeight?: number;
   /** Maximum number of points on the ring, 8 bytes each: 1 to 8,388,608 (default). */
-  readonly pointsMost?: number;
+  readonly pointsMax?: number;
 }
 
 /** Same limit as Envoy's `maximum_ring_size`. */
-const pointsMostAllowed = 8_388_608;
+const pointsAllowedMax = 8_388_608;
 /** Maximum number of endpoints. A point and the rank of its endpoint are packed into one number below 2^53. */
 const ranks = 2 ** 20;
 
@@ -40,19 +40,14 @@ const ranks = 2 ** 20;
 export class RingHash extends Hashing {
   readonly name = 'ring hash';
   readonly #pointsPerWeight: number;
-  readonly #pointsMost: number;
+  readonly #pointsMax: number;
   #points = new Uint32Array(0);
 
   /** @throws InvalidArgumentError when an option is out of range. */
   constructor(options: RingHashOptions = {}) {
-    super(options, ['pointsPerWeight', 'pointsMost']);
+    super(options, ['pointsPerWeight', 'pointsMax']);
     this.#pointsPerWeight = parseInteger(options.pointsPerWeight ?? 160, 'pointsPerWeight', 1, 10_000);
-    this.#pointsMost = parseInteger(
-      options.pointsMost ?? pointsMostAllowed,
-      'pointsMost',
-      1,
-      pointsMostAllowed,
-    );
+    this.#pointsMax = parseInteger(options.pointsMax ?? pointsAllowedMax, 'pointsMax', 1, pointsAllowedMax);
   }
 
   /** {@inheritDoc Strategy.check} */
@@ -63,9 +58,9 @@ export class RingHash extends Hashing {
       );
     }
     const points = weights.reduce((sum, weight) => sum + this.#pointsOf(weight), 0);
-    if (points <= this.#pointsMost) return;
+    if (points <= this.#pointsMax) return;
     throw new InvalidArgumentError(
-      `the ring would have ${points} points, but pointsMost is ${this.#pointsMost}: use smaller weights or a smaller pointsPerWeight`,
+      `the ring would have ${points} points, but pointsMax is ${this.#pointsMax}: use smaller weights or a smaller pointsPerWeight`,
     );
   }
 

@@ -12,9 +12,9 @@ export class Totals {
 /** Evidence that is put down to chance, in bits. An endpoint that is as good as the others has more in 1 of 64 cases. */
 const toleratedBits = 6;
 /** An endpoint that always fails keeps 2^-6 of its weight, so that its recovery is noticed. */
-const halvingsMost = 6;
+const halvingsMax = 6;
 /** Lower bound for the error rate of the others. With it, a single error is tolerated. */
-const errorRateLeast = 1 / 64;
+const errorRateMin = 1 / 64;
 /** Error rate of the others from which no endpoint is a better choice. */
 const errorRateOfOutage = 0.95;
 /** A success after this many errors in a row is taken as a repair. */
@@ -63,12 +63,12 @@ export class ErrorScore {
     const meanRate = this.#others.beside(1) ?? 0;
     // If most requests go to broken endpoints, the mean hides those that work.
     const isBroken = othersWork && this.#errorsInARow >= errorsOfOutage;
-    const rate = Math.max(errorRateLeast, isBroken ? 0 : meanRate);
+    const rate = Math.max(errorRateMin, isBroken ? 0 : meanRate);
     const evidence = rate > errorRateOfOutage ? -1 : Math.log2((1 + rate) / (2 * rate));
     // Errors in a row are not independent: they may be one bad request that is repeated.
     const added = this.#errorsInARow > 0 ? Math.min(1, evidence) : evidence;
     const further = Math.min(Math.log2(dominance), Math.max(0, this.#errorsInARow - errorsOfOutage));
-    const most = toleratedBits + halvingsMost + further;
+    const most = toleratedBits + halvingsMax + further;
     this.#bits = Math.max(0, Math.min(most, this.#bits + added));
     this.#errorsInARow++;
     this.#successesInARow = 0;
@@ -85,7 +85,7 @@ const noiseMs = 5;
 /** Logarithm of the ratio of latencies up to which an endpoint keeps its weight. */
 const toleratedLogRatio = Math.LN2;
 /** A slow endpoint keeps 1/32 of its weight. */
-const logRatioMost = toleratedLogRatio + Math.log(32) / 2;
+const logRatioMax = toleratedLogRatio + Math.log(32) / 2;
 /** Number of answers over which the ratio is averaged. */
 const latencySamples = 8;
 /** The same for each unit of variance of the logarithms, if that is more: a mix of cheap and expensive requests needs more answers. */
@@ -121,7 +121,7 @@ export class LatencyScore {
     // An endpoint with a reduced weight gives fewer answers, and would otherwise take long to recover.
     const samples = Math.max(latencySamples, samplesPerVariance * variance * this.factor);
     this.#previous = own;
-    this.#logRatio = Math.min(logRatioMost, this.#logRatio + (sample - this.#logRatio) / samples);
+    this.#logRatio = Math.min(logRatioMax, this.#logRatio + (sample - this.#logRatio) / samples);
   }
 }
 

@@ -14,7 +14,7 @@ export interface TurnEntry {
 }
 
 /** Virtual time restarts at 0 after this many strides, because a stride would otherwise be lost to rounding. */
-const stridesMost = 2 ** 20;
+const stridesMax = 2 ** 20;
 
 /** Gives turns to entries in proportion to their weights. */
 export class TurnQueue<Entry extends TurnEntry> {
@@ -55,7 +55,7 @@ export class TurnQueue<Entry extends TurnEntry> {
 
   /** Sets the next turn of an entry in the queue to `wait` strides from now. */
   schedule(entry: Entry, wait: number): void {
-    if (this.#now * entry.weight > stridesMost) {
+    if (this.#now * entry.weight > stridesMax) {
       for (const each of this.entries) each.dueAt -= this.#now;
       this.#now = 0;
     }

@@ -17,7 +17,7 @@ export type SmoothWeightedRoundRobinOptions = RoundRobinOptions;
  * Maximum number of turns that a random start skips. It is high enough to desynchronize clients, and it bounds the cost
  * for large sets.
  */
-const skippedMost = 128;
+const skippedMax = 128;
 
 /**
  * Gives each endpoint w/W of the requests, where w is its weight and W the sum of all weights. The picks of an endpoint
@@ -127,7 +127,7 @@ class SmoothTurns {
   }
 
   #skipTurns(view: EndpointView): void {
-    for (let left = this.#random.integer(0, skippedMost); left > 0; left--) this.next(view);
+    for (let left = this.#random.integer(0, skippedMax); left > 0; left--) this.next(view);
   }
 
   #scale(slots: readonly Slot[], total: number): void {

@@ -16,6 +16,7 @@ import {
   parseKnown,
   parseNumber,
   parseObject,
+  parseTimeout,
 } from './arguments.js';
 import { CallbackGuard } from './callback-guard.js';
 import { describeContent, describeThrown, describeValue } from './describe-value.js';
@@ -193,4 +194,14 @@ describe('an unknown option', () => {
 it('advises new Uint8Array(buffer) only for an ArrayBuffer', () => {
   expect(() => parseBytes(runInNewContext('new ArrayBuffer(1)'), 'data')).toThrow('new Uint8Array(buffer)');
   expect(() => parseBytes({}, 'data')).toThrow(/must be a Uint8Array$/);
+});
+
+it('a timeout is rounded up, and must fit a timer', () => {
+  expect([0.1, 2000.5, timerDelayMsMax].map((ms) => parseTimeout(ms, 'timeoutMs'))).toEqual([
+    1,
+    2001,
+    timerDelayMsMax,
+  ]);
+  for (const wrong of [0, -1, Number.NaN, timerDelayMsMax + 0.5, '1'])
+    expect(() => parseTimeout(wrong, 'timeoutMs')).toThrow(InvalidArgumentError);
 });

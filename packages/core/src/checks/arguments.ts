@@ -1,5 +1,6 @@
 /** Argument checks for callers that do not use TypeScript. Error messages contain the invalid value. */
 
+import { timerDelayMsMax } from '../contracts/clock.js';
 import { InvalidArgumentError } from '../errors.js';
 import { describeValue } from './describe-value.js';
 
@@ -146,6 +147,20 @@ export function parseNumber(value: unknown, subject: string, least: number, most
   if (typeof value === 'number' && value >= least && value <= (most ?? Number.MAX_VALUE)) return value;
   const allowed = most === undefined ? `a number, ${least} or greater` : `a number from ${least} to ${most}`;
   throw new InvalidArgumentError(`${subject} is ${describeValue(value)}: it must be ${allowed}`);
+}
+
+/**
+ * Checks a timeout in milliseconds. It may have a fraction, as a deadline minus the current time has.
+ *
+ * @param subject - Name of the value, for the message.
+ * @returns The value rounded up: 1 to 2^31 - 1.
+ * @throws {@link InvalidArgumentError} when it is not a number above 0, or is too long for a timer.
+ */
+export function parseTimeout(value: unknown, subject: string): number {
+  if (typeof value === 'number' && value > 0 && value <= timerDelayMsMax) return Math.ceil(value);
+  throw new InvalidArgumentError(
+    `${subject} is ${describeValue(value)}: it must be a number above 0 and up to ${timerDelayMsMax}`,
+  );
 }
 
 const typedArrayPrototype: unknown = Object.getPrototypeOf(Uint8Array.prototype);

@@ -9,6 +9,7 @@ import type { Defer } from '../contracts/clock.js';
 import type { DisconnectCode, Lane, Transport, TransportHandler } from '../contracts/transport.js';
 import { InvalidArgumentError } from '../errors.js';
 import { type Incarnation, type NodeId, parseNodeId } from '../ids.js';
+import { guarded } from '../output.js';
 import { deferMicrotask } from './scheduling.js';
 
 /** Options of a {@link MemoryNetwork}. */
@@ -96,9 +97,12 @@ export class MemoryNetwork {
   constructor(options: MemoryNetworkOptions = {}) {
     parseKnown(options, 'options', ['defer', 'laneBytesMax', 'payloadBytesMax', 'cluster']);
     const { defer = deferMicrotask, laneBytesMax, payloadBytesMax } = options;
-    this.#guard = new CallbackGuard(() => {
-      this.#stats.callbackFailures++;
-    });
+    this.#guard = new CallbackGuard(
+      guarded('a handler of MemoryNetwork', ({ error }) => {
+        this.#stats.callbackFailures++;
+        throw error;
+      }),
+    );
     parseFunction(defer, 'defer');
     this.#defer = (callback) => void this.#guard.run('defer', () => defer(callback));
     this.#cluster = options.cluster;

@@ -12,6 +12,7 @@ import {
 } from '../engine/engine.js';
 import { InvalidArgumentError } from '../errors.js';
 import type { LogIndex } from '../ids.js';
+import { guarded } from '../output.js';
 import { beginBlock, endBlock } from './blocks.js';
 import { hashEffects, type RecordContent, RecordWriter } from './records.js';
 
@@ -272,7 +273,8 @@ export class EngineRecorder<Message extends EngineMessage> {
       work();
     } catch (error) {
       this.#hasEnded = true;
-      this.#options.onError?.(error);
+      const report = guarded('onError of a recording', () => this.#options.onError?.(error));
+      report();
     }
   }
 }

@@ -115,7 +115,7 @@ export class Connection {
       ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
     };
     this.#metadata = this.settings.user === undefined ? this.#anonymous : undefined;
-    const ejection = { consecutiveFailures: 1, intervalMs: 1000, ejectionMs: 2000, ejectionMostMs: 10_000 };
+    const ejection = { consecutiveFailures: 1, intervalMs: 1000, ejectionMs: 2000, ejectionMsMax: 10_000 };
     this.#servers = channels.map((channel, at) => ({ id: String(at), channel }));
     this.#balancer = new Balancer({
       endpoints: this.#servers,

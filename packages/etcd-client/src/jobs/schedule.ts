@@ -10,7 +10,7 @@ import {
   parseInteger,
   parseKnown,
   parseObject,
-  timerDelayMsMax,
+  parseTimeout,
 } from '@synod/core/toolkit';
 import { backoffMs, type CallOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
@@ -420,7 +420,7 @@ function checkNames(options: ScheduleOptions): ScheduleOptions {
 }
 
 function parseWork(call: Work['call'], { runTimeoutMs: timeoutMs }: ScheduleOptions): Work {
-  if (timeoutMs !== undefined) parseInteger(timeoutMs, 'runTimeoutMs', 1, timerDelayMsMax);
+  if (timeoutMs !== undefined) parseTimeout(timeoutMs, 'runTimeoutMs');
   return { call: parseFunction(call, 'work'), timeoutMs };
 }
 

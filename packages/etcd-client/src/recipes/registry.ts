@@ -2,7 +2,7 @@
  * A service registry, with the keys of etcd's Go package `naming/endpoints`: an instance is the key `SERVICE/ADDRESS` with
  * the value `{ "Op": 0, "Addr": ADDRESS, "Metadata": { … } }`, on a lease.
  */
-import { priorityMost, weightLeast, weightMost } from '@synod/balancer';
+import { priorityMax, weightMax, weightMin } from '@synod/balancer';
 import { InvalidArgumentError } from '@synod/core';
 import {
   describeValue,
@@ -265,8 +265,8 @@ function parseInstance(instance: Instance): DiscoveredInstance {
     throw new InvalidArgumentError(
       `address is ${address.includes('@') ? 'a URL with credentials' : describeValue(address)}: it must be host:port, or an HTTP URL with at most a path`,
     );
-  if (weight !== 0) parseNumber(weight, 'weight', weightLeast, weightMost);
-  parseInteger(priority, 'priority', 0, priorityMost);
+  if (weight !== 0) parseNumber(weight, 'weight', weightMin, weightMax);
+  parseInteger(priority, 'priority', 0, priorityMax);
   if ('weight' in parseObject(metadata, 'metadata') || 'priority' in metadata)
     throw new InvalidArgumentError('metadata contains weight or priority: give them beside the address');
   const id = url.href.replace(/\/$/, '');

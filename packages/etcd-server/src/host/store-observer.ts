@@ -177,7 +177,7 @@ export class StoreObserver extends NodeObserver {
   override async statusWithHash(): Promise<NodeStatusDocument> {
     const { node, machine } = this.#opened();
     const read = () => ({ status: this.status(), hash: machine.hashInSteps() });
-    const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY };
+    const anyAge = { stalenessMsMax: Number.POSITIVE_INFINITY };
     const { status, hash } = machine.isApplying ? (await node.readBounded(read, anyAge)).value : read();
     if (status.keyValue === undefined) return status;
     const keyValue = {

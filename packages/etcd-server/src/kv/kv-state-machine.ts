@@ -10,7 +10,7 @@ import {
   type Steps,
   SynodError,
 } from '@synod/core';
-import { CallbackGuard, invariant, parseInteger } from '@synod/core/toolkit';
+import { guarded, invariant, parseInteger } from '@synod/core/toolkit';
 import { finishSteps } from '@synod/node/internal/tasks';
 import { type CommandTag, splitTag } from './commands/command-format.js';
 import { type Command, CommandRefusal, readFields } from './commands/command-reader.js';
@@ -102,7 +102,7 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
   readonly machineKind = 'kv';
   protected store: KeyValueStore;
   readonly #options: KvOptions;
-  readonly #guard = new CallbackGuard(() => {});
+  readonly #runGuarded = guarded('a listener of the key-value store', (call: () => unknown) => call());
   #changes = 0;
   #deletions = 0;
   #listeners: readonly KvListener[] = [];
@@ -439,7 +439,7 @@ export class KvStateMachine extends KvQueries implements StateMachine<KvResult> 
 
   /** Calls all listeners. Their errors must not affect this node. */
   #notify(call: (listener: KvListener) => unknown): void {
-    for (const listener of this.#listeners) this.#guard.run('listener', () => call(listener));
+    for (const listener of this.#listeners) this.#runGuarded(() => call(listener));
   }
 
   #state(): State {

@@ -72,7 +72,7 @@ const userFences = 256;
 const refusedPauseMs = 50;
 /** Shortest time between two fences for unanswered commands, in milliseconds. */
 const fencePauseMs = 500;
-const anyAge = { maxStalenessMs: Number.POSITIVE_INFINITY };
+const anyAge = { stalenessMsMax: Number.POSITIVE_INFINITY };
 
 /** The replicated store, as seen from one node. */
 export class ReplicatedKv {

@@ -12,7 +12,7 @@ interface Range {
 
 /** Acknowledgements can be lost, so each repeats at least this many ranges, and each range is reported this often. */
 const rangesRepeated = 8;
-const reportsLeast = 4;
+const reportsMin = 4;
 
 /** The blocks that a receiver has received out of order. In an unordered channel, empty blocks stand in for them. */
 export class Arrivals {
@@ -129,7 +129,7 @@ export class ArrivedTransmissions {
   /** Returns the ranges for an acknowledgement, and forgets old ones. */
   report(): readonly number[] {
     const ranges = this.#ranges;
-    while (ranges.length > rangesRepeated && (ranges[0]?.reports ?? 0) >= reportsLeast) ranges.shift();
+    while (ranges.length > rangesRepeated && (ranges[0]?.reports ?? 0) >= reportsMin) ranges.shift();
     // Serial numbers that are further back would be ambiguous.
     const oldest = this.highest - 2 ** 30;
     const lengths: number[] = [];

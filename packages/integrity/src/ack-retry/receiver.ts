@@ -165,7 +165,7 @@ export class DeliveryReceiver {
   /** @throws InvalidArgumentError that names the first invalid option. */
   constructor(options: ReceiverOptions) {
     this.#settings = parseReceiverOptions(options);
-    if (options.restored !== undefined) this.#restore(options.restored);
+    if (options.recovered !== undefined) this.#restore(options.recovered);
   }
 
   /** When the next `tick` is due, on the clock of the inputs; `undefined` when no timer is set. */

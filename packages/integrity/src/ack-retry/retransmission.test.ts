@@ -2,7 +2,7 @@ import { Random } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { RetransmissionTimer, RoundTripTime } from './retransmission.js';
 
-const setting = { nowMs: 0, timeoutMs: 1000, timeoutMaxMs: 60_000, peerDelayMs: 0 };
+const setting = { nowMs: 0, timeoutMs: 1000, timeoutMsMax: 60_000, peerDelayMs: 0 };
 
 function timeouts(timer: RetransmissionTimer, count: number): readonly number[] {
   return Array.from({ length: count }, () => {

@@ -10,7 +10,7 @@ interface TimerSetting {
   readonly nowMs: number;
   /** The retransmission timeout (RTO), before exponential backoff is applied. */
   readonly timeoutMs: number;
-  readonly timeoutMaxMs: number;
+  readonly timeoutMsMax: number;
   /** Additional time for which the peer may delay its acknowledgement. */
   readonly peerDelayMs: number;
 }
@@ -34,10 +34,10 @@ export class RetransmissionTimer {
   }
 
   /** Restarts the timer. Jitter only lengthens a timeout, so the timer never expires before the RTO has elapsed. */
-  set({ nowMs, timeoutMs, timeoutMaxMs, peerDelayMs }: TimerSetting): void {
+  set({ nowMs, timeoutMs, timeoutMsMax, peerDelayMs }: TimerSetting): void {
     const jitter = this.expiries === 0 ? 0 : jitterMax * this.#random.float();
     const backoffMs = timeoutMs * 2 ** Math.min(this.expiries, 30) * (1 + jitter);
-    this.atMs = nowMs + Math.max(timeoutMs, Math.min(backoffMs, timeoutMaxMs)) + peerDelayMs;
+    this.atMs = nowMs + Math.max(timeoutMs, Math.min(backoffMs, timeoutMsMax)) + peerDelayMs;
   }
 }
 

@@ -187,4 +187,4 @@ export function checkCall<Options extends CallOptions>(what: string, options: Op
 }
 
 /** The options of all kinds of calls. */
-const callOptionNames = ['timeoutMs', 'signal', 'mode', 'maxStalenessMs', 'freesSpace', 'ifMembershipIndex'];
+const callOptionNames = ['timeoutMs', 'signal', 'mode', 'stalenessMsMax', 'freesSpace', 'ifMembershipIndex'];

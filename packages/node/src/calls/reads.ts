@@ -37,7 +37,7 @@ export interface BoundedReadOptions extends ReadOptions {
    * Maximum staleness of the answer in milliseconds, 0 or more. With `Infinity` any state is accepted: the read waits
    * for other nodes only while a snapshot is being restored, and the answer reports its maximum staleness.
    */
-  readonly maxStalenessMs: number;
+  readonly stalenessMsMax: number;
 }
 
 /** Answer of a read with bounded staleness. */
@@ -137,13 +137,13 @@ export class Reads {
     options: BoundedReadOptions,
     state: ReadableState,
   ): Promise<BoundedAnswer<Value>> {
-    const maxStalenessMs = options?.maxStalenessMs;
-    if (typeof maxStalenessMs !== 'number' || !(maxStalenessMs >= 0)) {
-      const reason = `maxStalenessMs is ${maxStalenessMs}: it must be a number of milliseconds, 0 or greater`;
+    const stalenessMsMax = options?.stalenessMsMax;
+    if (typeof stalenessMsMax !== 'number' || !(stalenessMsMax >= 0)) {
+      const reason = `stalenessMsMax is ${stalenessMsMax}: it must be a number of milliseconds, 0 or greater`;
       return Promise.reject(new InvalidArgumentError(reason));
     }
     const stalenessMs = this.#clock.now() - this.#freshMs;
-    if (!state.isReadable || stalenessMs > maxStalenessMs)
+    if (!state.isReadable || stalenessMs > stalenessMsMax)
       return this.read(
         () => ({ value: answerOf(parseFunction(query, 'query')), stalenessMs: 0, appliedIndex: state.index }),
         options,

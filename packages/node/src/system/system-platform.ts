@@ -155,7 +155,7 @@ export async function openSystemPlatform(
     id,
     listen,
     peers: {},
-    reconnect: { capMs: reconnectMsMax },
+    reconnect: { delayMsMax: reconnectMsMax },
     pacing: { paceInput: paceHandshake, endPacing, runInOrder },
     onRequest: (request, response, certificateNames) =>
       void route.handle(request, response, certificateNames),

@@ -1,13 +1,6 @@
 /** Gives a start or a recovery a time limit and an abort signal. */
 import { type Clock, type Effect, InvalidArgumentError, SynodError } from '@synod/core';
-import {
-  checkSignal,
-  deferred,
-  onAbort,
-  parseKnown,
-  parseNumber,
-  timerDelayMsMax,
-} from '@synod/core/toolkit';
+import { checkSignal, deferred, onAbort, parseKnown, parseTimeout } from '@synod/core/toolkit';
 
 /** Describes the work of {@link limitTask}. */
 export interface LimitedTask {
@@ -46,7 +39,7 @@ export async function limitTask<Value>(
       throw new InvalidArgumentError(`${name} is not an option: call ${what}(options, { ${name} })`);
   const { timeoutMs, signal } = parseKnown(limits, 'limits', limitNames);
   checkSignal(signal);
-  if (timeoutMs !== undefined) parseNumber(timeoutMs, 'timeoutMs', 1, timerDelayMsMax);
+  if (timeoutMs !== undefined) parseTimeout(timeoutMs, 'timeoutMs');
   const aborted = `${what} was aborted by its caller`;
   if (signal?.aborted) throw new SynodError({ code: 'ABORTED', message: aborted, cause: signal.reason });
   if (signal !== undefined && taskSignals.has(signal)) return await work(signal);

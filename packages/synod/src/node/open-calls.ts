@@ -10,7 +10,7 @@ import { afterCallTimeout, onAbort } from '@synod/core/toolkit';
 import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/node';
 import { isOverLimit } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
-import { CallTimeoutError } from '../errors.js';
+import { TimedOutError } from '../errors.js';
 import { checkInputSize } from '../machine/input-size.js';
 import { errorOf, type Outcome } from '../machine/outcome.js';
 import { type Command, encodeRequest, type NumberedCommand } from '../machine/requests.js';
@@ -338,8 +338,8 @@ export class OpenCalls {
       const why = call.input instanceof Promise ? 'its validation did not finish' : reason;
       this.#take(number)?.reject(
         call.attempts === 0
-          ? new CallTimeoutError(`${end} and never takes effect: ${why}`, 'none')
-          : new CallTimeoutError(`${end}: it may or may not take effect. ${why}`, 'unknown'),
+          ? new TimedOutError(`${end} and never takes effect: ${why}`, 'none')
+          : new TimedOutError(`${end}: it may or may not take effect. ${why}`, 'unknown'),
       );
     }
     // Requests to this node itself cannot be lost.

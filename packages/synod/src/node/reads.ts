@@ -192,7 +192,7 @@ export class Reads {
     const attempt = async (leftMs: number) =>
       staleMs === 0
         ? await node.read(run, { timeoutMs: leftMs, signal })
-        : (await node.readBounded(run, { timeoutMs: leftMs, maxStalenessMs: staleMs, signal })).value;
+        : (await node.readBounded(run, { timeoutMs: leftMs, stalenessMsMax: staleMs, signal })).value;
     const startMs = this.#clock.now();
     const outcome = await node.repeat(attempt, { timeoutMs, signal }).catch((error: unknown) => {
       // If the node has failed meanwhile, this throws the reason.

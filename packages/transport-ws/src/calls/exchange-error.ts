@@ -12,8 +12,8 @@ import type { Failure } from './exchange-items.js';
  * - `TOO_MANY_CALLS`: too many are open, here or at the peer. Nothing was started.
  * - `NO_SUCH_METHOD`: the peer has no handler of this name. Nothing was started.
  * - `DRAINING`: the peer or this node is about to close and accepts nothing new.
- * - `DEADLINE_EXCEEDED`: no answer arrived in time.
- * - `CANCELLED`: the caller's signal was aborted.
+ * - `TIMED_OUT`: no answer arrived in time.
+ * - `ABORTED`: the caller's signal was aborted.
  * - `PEER_LOST`: the connection ended before the answer.
  * - `CLOSED`: this transport was closed before the answer.
  * - `HANDLER_FAILED`: the handler threw something without a `code`, or its result cannot be sent. It may have had an
@@ -26,8 +26,8 @@ export type ExchangeErrorCode =
   | 'TOO_MANY_CALLS'
   | 'NO_SUCH_METHOD'
   | 'DRAINING'
-  | 'DEADLINE_EXCEEDED'
-  | 'CANCELLED'
+  | 'TIMED_OUT'
+  | 'ABORTED'
   | 'PEER_LOST'
   | 'CLOSED'
   | 'HANDLER_FAILED';
@@ -64,7 +64,7 @@ export class ExchangeError extends SynodError {
 const permanentCodes: ReadonlySet<string> = new Set<ExchangeErrorCode>([
   'TOO_LARGE',
   'NO_SUCH_METHOD',
-  'CANCELLED',
+  'ABORTED',
   'HANDLER_FAILED',
   'CLOSED',
 ]);
@@ -107,9 +107,6 @@ export function failureOf(thrown: unknown): Failure {
 }
 
 /** Returns the failure of a call or wait on a transport that is not running yet. */
-export function notStartedFailure(local: NodeId): Failure {
-  return definiteFailure(
-    'NOT_CONNECTED',
-    `the transport of ${local} has not been started: await its start() first`,
-  );
+export function notStartedFailure(code: ExchangeErrorCode, local: NodeId): Failure {
+  return definiteFailure(code, `the transport of ${local} has not been started: await its start() first`);
 }

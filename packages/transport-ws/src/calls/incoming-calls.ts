@@ -57,7 +57,7 @@ export class IncomingCalls {
 
   /** Handles the cancellation of a call by the caller. The call stays open until its handler ends. */
   cancel(id: number): void {
-    this.#open.get(id)?.abort(indefiniteFailure('CANCELLED', 'the caller cancelled the call'));
+    this.#open.get(id)?.abort(indefiniteFailure('ABORTED', 'the caller aborted the call'));
   }
 
   /** Aborts all calls, because the connection ended. */
@@ -144,7 +144,7 @@ class ServedCall implements IncomingCall {
     const timeoutMs = timerDelayMs(remainingMs);
     this.deadline = clock.now() + timeoutMs;
     this.stopTimer = clock.after(timeoutMs, () =>
-      this.abort(indefiniteFailure('DEADLINE_EXCEEDED', 'the deadline of the call has passed')),
+      this.abort(indefiniteFailure('TIMED_OUT', 'the deadline of the call has passed')),
     );
   }
 

@@ -109,11 +109,7 @@ describe('calls', () => {
     controller.abort();
     clock.advance(60);
     calls.receive({ type: 'reply', id: 3, payload: nothing });
-    expect(await Promise.all(outcomes)).toEqual([
-      'answered',
-      'CANCELLED unknown',
-      'DEADLINE_EXCEEDED unknown',
-    ]);
+    expect(await Promise.all(outcomes)).toEqual(['answered', 'ABORTED unknown', 'TIMED_OUT unknown']);
     expect(link.items).toMatchObject([
       { type: 'call', id: 1, remainingMs: 100 },
       { type: 'call', id: 2, remainingMs: 100 },

@@ -9,7 +9,7 @@ import type { ExchangeItem, ExchangeLink, Failure } from './exchange-items.js';
 
 /** Timeout and abort signal of a call. */
 export interface CallOptions {
-  /** Milliseconds until the call fails with `DEADLINE_EXCEEDED`. 1 to 2^31 - 1. Default: `limits.callTimeoutMs`. */
+  /** Milliseconds until the call fails with `TIMED_OUT`, rounded up. 1 to 2^31 - 1. Default: `limits.callTimeoutMs`. */
   readonly timeoutMs?: number;
   /** The deadline on the transport's clock, for example the deadline of the incoming call that is being handled. */
   readonly deadline?: number;
@@ -73,15 +73,10 @@ export class OutgoingCalls {
         this.#take(id)?.reject(new ExchangeError(peer, method, failure, { cause }));
       };
       const stopListening = onAbort(signal, () =>
-        abandon(
-          indefiniteFailure('CANCELLED', `the call to ${method} on ${peer} was cancelled`),
-          signal?.reason,
-        ),
+        abandon(indefiniteFailure('ABORTED', `the call to ${method} on ${peer} was aborted`), signal?.reason),
       );
       const stopTimer = afterCallTimeout(this.#clock, remainingMs, () =>
-        abandon(
-          indefiniteFailure('DEADLINE_EXCEEDED', `${peer} did not answer ${method} within ${remainingMs} ms`),
-        ),
+        abandon(indefiniteFailure('TIMED_OUT', `${peer} did not answer ${method} within ${remainingMs} ms`)),
       );
       const release = (): void => {
         stopTimer();
@@ -112,9 +107,8 @@ export class OutgoingCalls {
 
   /** Queues a call, or returns why it cannot be made. */
   #send(call: Extract<ExchangeItem, { type: 'call' }>, signal: AbortSignal | undefined): Failure | undefined {
-    if (signal?.aborted) return definiteFailure('CANCELLED', 'the signal was aborted before the call');
-    if (call.remainingMs < 1)
-      return definiteFailure('DEADLINE_EXCEEDED', 'the deadline passed before the call');
+    if (signal?.aborted) return definiteFailure('ABORTED', 'the signal was aborted before the call');
+    if (call.remainingMs < 1) return definiteFailure('TIMED_OUT', 'the deadline passed before the call');
     if (this.#open.size >= this.#openMax)
       return definiteFailure('TOO_MANY_CALLS', 'too many calls to this peer are in progress: retry later');
     const result = this.#link.push(call, 'bounded');

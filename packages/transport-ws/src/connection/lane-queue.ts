@@ -38,7 +38,7 @@ export function payloadBytesMaxOf(frameBytesMax: number): number {
  * has arrived.
  */
 const batchBytesGoal = 256 * 1024;
-const capacityLeast = 512;
+const capacityMin = 512;
 
 /** A first-in, first-out queue of frames. */
 export class LaneQueue {
@@ -50,7 +50,7 @@ export class LaneQueue {
   #open: ByteWriter | undefined;
   #openPayloads = 0;
   readonly #pool = new BytePool();
-  #capacityHint = capacityLeast;
+  #capacityHint = capacityMin;
 
   /**
    * @param frameBytesMax - Maximum size of a frame, in bytes.
@@ -187,7 +187,7 @@ export class LaneQueue {
     // Frames of one connection tend to have similar sizes. A buffer that is 25% larger than the last frame rarely has
     // to grow.
     this.#capacityHint = Math.min(
-      Math.max(capacityLeast, frame.length + (frame.length >> 2)),
+      Math.max(capacityMin, frame.length + (frame.length >> 2)),
       batchBytesGoal * 2,
     );
   }

@@ -81,8 +81,8 @@ export class PeerLink {
     this.#settings = settings;
     this.#owner = owner;
     const jitter = settings.random.fork(`reconnect ${settings.id} ${peer}`);
-    const { baseMs, capMs } = settings.reconnect;
-    this.#backoff = new Backoff(baseMs, capMs, () => jitter.float());
+    const { baseMs, delayMsMax } = settings.reconnect;
+    this.#backoff = new Backoff(baseMs, delayMsMax, () => jitter.float());
   }
 
   /** Returns the current state of the peer. */
@@ -116,15 +116,15 @@ export class PeerLink {
         else reject(new SynodError({ ...failure, cause }));
       };
       const cancel = (): void =>
-        settle(definiteFailure('CANCELLED', `the wait for ${peer} was cancelled`), signal?.reason);
+        settle(definiteFailure('ABORTED', `the wait for ${peer} was aborted`), signal?.reason);
       const stopTimer = this.#settings.clock.after(timeoutMs, () => {
         // A wait may begin before the start. Closing and removal end the waits, so a stopped link has not started.
-        if (this.#stopped) return settle(notStartedFailure(this.#settings.id));
+        if (this.#stopped) return settle(notStartedFailure('TIMED_OUT', this.#settings.id));
         const reason =
           this.lastFailure ??
           (this.dials ? 'no answer' : `${peer} opens the connection, as it has the smaller id`);
         const message = `not connected to ${peer} after ${timeoutMs} ms (${reason}): check that it runs, with the same peers, cluster and token`;
-        settle(definiteFailure('NOT_CONNECTED', message));
+        settle(definiteFailure('TIMED_OUT', message));
       });
       const stopListening = onAbort(signal, cancel);
       this.#waits.add(settle);
@@ -224,7 +224,7 @@ export class PeerLink {
     this.connection = undefined;
     this.#certificateExpiresAtMs = undefined;
     const { clock, reconnect } = this.#settings;
-    if (clock.now() - this.#upSinceMs >= reconnect.capMs) this.#backoff.reset();
+    if (clock.now() - this.#upSinceMs >= reconnect.delayMsMax) this.#backoff.reset();
     return true;
   }
 
@@ -296,18 +296,18 @@ function peerExpiryMs(socket: Socket | TLSSocket | undefined): number | undefine
  */
 export class Backoff {
   readonly #baseMs: number;
-  readonly #capMs: number;
+  readonly #delayMsMax: number;
   readonly #jitter: () => number;
   #failures = 0;
 
   /**
    * @param baseMs - Longest wait after the first failure, in milliseconds.
-   * @param capMs - Longest wait after any number of failures, in milliseconds.
+   * @param delayMsMax - Longest wait after any number of failures, in milliseconds.
    * @param jitter - Returns a random number from 0 (included) to 1 (excluded).
    */
-  constructor(baseMs: number, capMs: number, jitter: () => number) {
+  constructor(baseMs: number, delayMsMax: number, jitter: () => number) {
     this.#baseMs = baseMs;
-    this.#capMs = capMs;
+    this.#delayMsMax = delayMsMax;
     this.#jitter = jitter;
   }
 
@@ -316,7 +316,7 @@ export class Backoff {
    * each failure, up to the cap.
    */
   afterFailure(): number {
-    const ceiling = Math.min(this.#capMs, this.#baseMs * 2 ** Math.min(this.#failures, 30));
+    const ceiling = Math.min(this.#delayMsMax, this.#baseMs * 2 ** Math.min(this.#failures, 30));
     this.#failures++;
     return this.#jitter() * ceiling;
   }
@@ -326,7 +326,7 @@ export class Backoff {
    * operator intervenes, so an early attempt gains nothing.
    */
   afterRefusal(): number {
-    return (this.#capMs / 2) * (1 + this.#jitter());
+    return (this.#delayMsMax / 2) * (1 + this.#jitter());
   }
 
   /** Resets the backoff to its initial delay. Called after a stable connection or a change of address. */

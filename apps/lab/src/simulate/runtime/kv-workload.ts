@@ -81,14 +81,14 @@ export class KvWorkload extends StoreWorkload {
    */
   async #readBounded(client: Client): Promise<void> {
     const { random } = client;
-    const maxStalenessMs = pick(random, [0, 50, 1000, Number.POSITIVE_INFINITY]);
+    const stalenessMsMax = pick(random, [0, 50, 1000, Number.POSITIVE_INFINITY]);
     try {
       const { calledMs, answer } = await client.call(pick(random, client.nodes), async (node, machine) => {
         const now = client.nowMs();
         const query = () => machine.revision;
         return {
           calledMs: now,
-          answer: await node.readBounded(query, { maxStalenessMs, timeoutMs: 500 }),
+          answer: await node.readBounded(query, { stalenessMsMax, timeoutMs: 500 }),
         };
       });
       // The margin is necessary because the clocks of nodes can be up to 10 % slow.

@@ -37,7 +37,7 @@ export function onSimulatedSockets(create: typeof createSocketTransport): Runtim
         clock,
         random,
         heartbeatMs: 400,
-        reconnect: { capMs: 500 },
+        reconnect: { delayMsMax: 500 },
         limits: { frameBytesMax: network.payloadBytesMax - packetHeaderBytesMax, handshakeTimeoutMs: 1000 },
         onEvent: (event) => {
           if (event.type === 'callbackFailed')

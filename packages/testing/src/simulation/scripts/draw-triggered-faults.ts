@@ -123,8 +123,8 @@ export function drawLeaseFaults(
   const times = pick(random, [3, 30]);
   let afterUs = Math.floor(pick(random, [300 * millisecond, second, 3 * second]) * (0.5 + random.float()));
   const steps: TriggeredStep[] = [];
-  const add = (delayMaxUs: number, fault: PlainFault) => {
-    afterUs += Math.floor(delayMaxUs * random.float());
+  const add = (delayUsMax: number, fault: PlainFault) => {
+    afterUs += Math.floor(delayUsMax * random.float());
     steps.push({
       atUs: 0,
       fault: { type: 'triggered', when: 'leads', each, times, afterUs, forUs: untilUs, fault },
@@ -180,8 +180,8 @@ export function drawOldTerms(
   if (random.chance(0.3) || founders.length < 5 || leader === follower) return [];
   const steps: ScriptStep[] = [];
   let atUs = Math.floor(random.float() * (untilUs / 2));
-  const add = (delayMaxUs: number, fault: PlainFault) => {
-    atUs += Math.floor(delayMaxUs * random.float());
+  const add = (delayUsMax: number, fault: PlainFault) => {
+    atUs += Math.floor(delayUsMax * random.float());
     steps.push({ atUs, fault });
   };
   const apartUs = Math.floor(300 * millisecond + 2 * second * random.float());
@@ -238,12 +238,12 @@ function drawDuration(random: Random): number {
 
 function drawKnown(random: Random, ids: readonly NodeId[]): readonly TriggeredRule[] {
   const forUs = drawDuration(random);
-  const delayMaxUs = pick(random, [1, 2 * millisecond, 30 * millisecond]);
+  const delayUsMax = pick(random, [1, 2 * millisecond, 30 * millisecond]);
   const other = pick(random, ids);
   switch (random.integer(0, 10)) {
     case 0:
     case 1:
-      return [{ when: 'leads', afterUs: delayMaxUs, fault: isolation('it', forUs) }];
+      return [{ when: 'leads', afterUs: delayUsMax, fault: isolation('it', forUs) }];
     case 2:
     case 3: {
       // The node restarts immediately and is asked for its vote again in the same term.
