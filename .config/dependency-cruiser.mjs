@@ -34,6 +34,7 @@ const nodeLayers = [
   'members/',
   'status/',
   'cluster-node.ts',
+  'internal-node.ts',
   'joining/',
   'open-node.ts',
   'resource-limits/',
@@ -121,7 +122,7 @@ export default {
       comment: 'A part of the node receives what it needs, not the loop or the set of all parts.',
       from: {
         path: '^packages/node/src/',
-        pathNot: inNode(['open-node.ts', 'cluster-node.ts', 'loop/node-loop.ts', 'status/node-status.ts']),
+        pathNot: inNode(['open-node.ts', 'internal-node.ts', 'loop/node-loop.ts', 'status/node-status.ts']),
       },
       to: { path: inNode(['loop/node-loop.ts', 'loop/node-parts.ts']) },
     },

@@ -54,14 +54,17 @@ export async function runCounters(folder, engine, compile, install) {
   const paxos =
     "import { createMultiPaxosEngine as createEngine, multiPaxosMessageCodec as codec } from '@synod/paxos';";
   const guide = read('docs/examples/engine-counter.ts');
-  const [, readme] = /## A durable cluster.*?```js\n(.*?)```/s.exec(read(`packages/${engine}/README.md`));
+  // docs/test/durable-counter.test.ts begins with one node. Here, all three start together.
+  const [, readme, threePeers] = /## A durable cluster.*?```js\n(.*?)```.*?```ts\n(.*?)\n```/s.exec(
+    read(`packages/${engine}/README.md`),
+  );
   const counters = [
     [
       'guide',
       engine === 'raft' ? guide : guide.replace(/import .* from '@synod\/raft';/, paxos),
       ['@synod/core', '@synod/transport-ws'],
     ],
-    ['readme', readme, ['@synod/node']],
+    ['readme', readme.replace(/^const peers = .*/m, threePeers), ['@synod/node']],
   ];
   for (const [name, text, packages] of counters) {
     await install(packages);

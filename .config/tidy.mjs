@@ -20,7 +20,7 @@ const mayUsePromises = [
   // Separate entry points that send HTTP requests.
   'packages/balancer/src/fetch/',
 ];
-/** Functions that open a part of a node. Products call `openNode`, so that a node is assembled in one place. */
+/** Functions that open a part of a node. Products call `openInternalNode`, so that a node is assembled in one place. */
 const partOpeners = /^(create(Web)?SocketTransport|(create|restore)(Raft|MultiPaxos)Engine)$/;
 const mayOpenParts = [
   'packages/node/',
@@ -137,7 +137,11 @@ function checkOpensNoParts(file, source) {
   visit(source, (node) => {
     if (ts.isTypeNode(node) || ts.isExportDeclaration(node)) return false;
     if (ts.isIdentifier(node) && partOpeners.test(node.text) && !ts.isFunctionDeclaration(node.parent))
-      report(file, lineOf(source, node.getStart()), `uses ${node.text}: call openNode of @synod/node`);
+      report(
+        file,
+        lineOf(source, node.getStart()),
+        `uses ${node.text}: call openInternalNode of @synod/node/internal`,
+      );
     return true;
   });
 }

@@ -8,11 +8,11 @@ import type { PortTls } from './http/client-access.js';
 /** Options of {@link embed}. Those of the node are the same as for `open` of the package `synod`. */
 export interface EmbedOptions extends ApplicationOptions, SettingOptions<StoreSettings> {
   /** Opens a port for `etcdctl` and for clients in other processes. Default: none. */
-  readonly serve?: ServeOptions;
+  readonly serve?: ServeOptions | undefined;
   /** Options of {@link EmbeddedStore.client}, such as the time limit of its calls. */
-  readonly client?: ClientOptions;
+  readonly client?: ClientOptions | undefined;
   /** Publishes the URL of this node's `requestHandler`, and switches recordings and traces on. Default: none of these. */
-  readonly monitoring?: MonitoringOptions;
+  readonly monitoring?: MonitoringOptions | undefined;
 }
 
 /** A port with etcd's API, over gRPC and JSON. It also answers `/health` and `/metrics`, without a token. */
@@ -20,14 +20,14 @@ export interface ServeOptions {
   /** TCP port; 0 for any free one. */
   readonly port: number;
   /** Address to listen on. Default `127.0.0.1`, which other machines cannot reach. Others need `token` or `tls.ca`. */
-  readonly host?: string;
+  readonly host?: string | undefined;
   /** URL that the member list shows to clients. Default: `host` and `port`; for a wildcard, the host of this node's address. */
-  readonly url?: string;
+  readonly url?: string | undefined;
   /**
    * Key and certificate of the port. With `ca`, clients must present a certificate that this authority has signed. Each
    * is PEM, or the path of a PEM file, which is read again when it changes.
    */
-  readonly tls?: PortTls;
+  readonly tls?: PortTls | undefined;
   /**
    * Secret of at least 16 characters that clients send as `Authorization: Bearer TOKEN`. With a list, each is accepted.
    * `etcdctl` cannot send it, so use `tls.ca` for that program.
@@ -42,7 +42,7 @@ export interface ServeOptions {
    * Allows a port that other machines can reach to run without `token` or `tls.ca`. Anyone who can connect to it can then
    * read and change all data and remove all members, unless etcd's authentication is enabled. Default `false`.
    */
-  readonly insecureAllowAnyClient?: boolean;
+  readonly insecureAllowAnyClient?: boolean | undefined;
 }
 
 /** One node of an embedded store. */

@@ -2,8 +2,8 @@
 
 import { type Clock, isSynodError, type NodeId } from '@synod/core';
 import type { EtcdServices } from '@synod/etcd-client/internal/wire';
-import type { ClusterNode, NodeEvent, SettingOptions, StoreSettings } from '@synod/node';
-import { parseSettings } from '@synod/node/internal';
+import type { NodeEvent, SettingOptions, StoreSettings } from '@synod/node';
+import { type InternalNode, parseSettings } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
 import { etcdError } from './errors.js';
 import type { KvResult, KvStateMachine } from './kv/index.js';
@@ -27,7 +27,7 @@ import { quotaBytesDefault } from './settings.js';
 /** Options of {@link EtcdServer}. */
 export interface EtcdServerOptions {
   /** The node that applies commands to `machine`. */
-  readonly node: ClusterNode<KvResult>;
+  readonly node: InternalNode<KvResult>;
   /** The store. The server checks its own limits before it proposes a command. */
   readonly machine: KvStateMachine;
   /** Settings that differ from the defaults. */
@@ -38,7 +38,7 @@ export interface EtcdServerOptions {
 
 /** A running node with its store and etcd's services. */
 export interface OpenStore {
-  readonly node: ClusterNode<KvResult>;
+  readonly node: InternalNode<KvResult>;
   readonly machine: KvStateMachine;
   readonly server: EtcdServer;
 }

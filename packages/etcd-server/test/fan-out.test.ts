@@ -2,7 +2,7 @@
 import type { Steps } from '@synod/core';
 import { type Call, status } from '@synod/etcd-client/internal/wire';
 import { Scheduler } from '@synod/node';
-import { systemScheduler } from '@synod/node/system';
+import { systemScheduler } from '@synod/node/internal';
 import { eventually } from '@synod/testing/internal/processes';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Accounts } from '../src/auth/accounts.js';

@@ -39,21 +39,74 @@ export interface NodeTuning {
   readonly codec?: MessageCodec<EngineMessage>;
 }
 
-/** Options of {@link openNode}. */
-export interface NodeOptions<Result> extends SettingOptions<NodeSettings> {
+/** The options that mean the same in {@link openNode}, `openSystemNode`, `open` and `embed`. */
+export interface CommonNodeOptions extends SettingOptions<NodeSettings> {
   /** Id of this node. A node that replaces a lost one needs a new id. */
   readonly id: NodeId;
+  /**
+   * The voters that the cluster should have, with their addresses, such as `{ n1: 'ws://10.0.0.1:7000' }`. Give all nodes
+   * the same list.
+   *
+   * - A node without data must be in the list. It joins the cluster of the listed nodes, and founds one only
+   *   if all of them run and are empty.
+   * - To grow or shrink, deploy another list. It takes effect once, when all its nodes and a majority of the current
+   *   voters run with it. `status()` says whom it waits for.
+   *
+   * Default: the voters stay as they are, and an empty node without `join` founds a cluster alone.
+   */
+  readonly peers?: Readonly<Record<NodeId, string>> | undefined;
+  /**
+   * Address of any member of a running cluster, such as `ws://10.0.0.1:7000`. At its first start, this node asks that
+   * member for the member list, and is added as a learner. At later starts it is only a hint, and need not answer. Set it also
+   * when you move a node to another `address`. Default: none.
+   */
+  readonly join?: string | undefined;
+  /**
+   * Address under which the other nodes reach this one. Required with `join`. Default: this node's address in `peers`,
+   * or the address from the previous start.
+   */
+  readonly address?: string | undefined;
+  /**
+   * Receives the events of the node from its start, for logs and metrics. It is called in the middle of a step, so it
+   * must not call the node. Default: none.
+   */
+  readonly onEvent?: ((event: NodeEvent) => void) | undefined;
+}
+
+/** Options of {@link openNode}. */
+export interface NodeOptions<Result> extends CommonNodeOptions {
   /** The state machine. It must be new and empty: its state is restored from the snapshot and the log. */
   readonly machine: StateMachine<Result> & BackupHooks;
-  /** Storage, transport and clock. */
+  /**
+   * Storage, transport and clock. The name of the cluster is that of the transport.
+   *
+   * Only the platform of `openSystemPlatform` connects to addresses by itself. On any other, the transport must reach
+   * each node by its id. The ids in `peers` then found the cluster and must stay the same, their addresses can be any
+   * text, and `node.members` makes later changes.
+   */
   readonly platform: Platform;
+  /** Limits of calls, saves and snapshot transfers. Default: see each limit. */
+  readonly limits?: NodeLimits | undefined;
+  /** Wraps the engine to observe it, for recordings and traces. Called once, when the node knows its cluster. Default: none. */
+  readonly wrapEngine?:
+    | (<Message extends EngineMessage>(
+        engine: ConsensusEngine<Message>,
+        choice: EngineChoice<Message>,
+        start: EngineStart,
+        node: { readonly timing: NodeTiming; readonly peers: PeerCalls },
+      ) => ConsensusEngine<Message>)
+    | undefined;
+}
+
+/** Options of `openInternalNode`. They state the voters and the addresses separately, as etcd's flags and the simulations need. */
+export interface InternalNodeOptions<Result> extends Omit<NodeOptions<Result>, 'peers' | 'address' | 'join'> {
   /**
    * The founding members, for a cluster whose members are changed only by calls. The list must stay the same at later
    * starts. Default: this node alone at the first start, unless it has `join` or `wantedVoters`.
    */
   readonly founders?: readonly NodeId[] | undefined;
   /**
-   * The voters that the cluster should have: the ids in an application's `peers`. Each other node needs an entry in
+   * The voters that the cluster should have: the ids in `peers`. Each other node needs an entry in
    * `addresses`. It cannot be combined with `founders`.
    *
    * 1. An empty node founds a cluster only if all listed nodes are empty and have the same list. It joins an existing one
@@ -77,8 +130,6 @@ export interface NodeOptions<Result> extends SettingOptions<NodeSettings> {
   readonly initialMembers?: KnownMembers | undefined;
   /** Whether a node can join through this one only after `members.add` has added it, as in etcd. Default `false`. */
   readonly joinNeedsAdd?: boolean | undefined;
-  /** Limits of calls, saves and snapshot transfers. */
-  readonly limits?: NodeLimits | undefined;
   /** Ticks and an engine, for simulations. */
   readonly tuning?: NodeTuning | undefined;
   /**
@@ -88,28 +139,20 @@ export interface NodeOptions<Result> extends SettingOptions<NodeSettings> {
   readonly evaluate?:
     | ((command: Uint8Array, freesSpace: boolean) => Promise<{ readonly index: LogIndex }>)
     | undefined;
-  /** Wraps the engine to observe it, for recordings and traces. Called once, when the node knows its cluster. */
-  readonly wrapEngine?:
-    | (<Message extends EngineMessage>(
-        engine: ConsensusEngine<Message>,
-        choice: EngineChoice<Message>,
-        start: EngineStart,
-        node: { readonly timing: NodeTiming; readonly peers: PeerCalls },
-      ) => ConsensusEngine<Message>)
-    | undefined;
   /** Receives the outcome of each call of `submit`, for traces. Called in the asynchronous context of that call. */
   readonly onSubmit?: ((outcome: Promise<LogIndex>) => void) | undefined;
-  /** Like `ClusterNode.onEvent`, from the start. It is called in the middle of a step, so it must not call the node. */
-  readonly onEvent?: ((event: NodeEvent) => void) | undefined;
-  /** Like `ClusterNode.onProgress`, from the start. */
+  /** Like `InternalNode.onProgress`, from the start. */
   readonly onProgress?: ((event: NodeEvent) => void) | undefined;
 }
 
 /** The settings of a node, and the ticks that follow from them. */
 export type TimedSettings = NodeSettings & { readonly timing: NodeTiming };
 
-/** Names of the options that are not settings. */
-const optionNames: readonly (keyof NodeOptions<unknown>)[] = [
+/** Names of the {@link CommonNodeOptions} that are not settings. */
+export const commonOptionNames = ['id', 'peers', 'join', 'address', 'onEvent'] as const;
+
+/** Names of the {@link InternalNodeOptions} that are not settings. */
+const optionNames: readonly (keyof InternalNodeOptions<unknown>)[] = [
   'id',
   'machine',
   'platform',
@@ -129,7 +172,7 @@ const optionNames: readonly (keyof NodeOptions<unknown>)[] = [
 ];
 
 /** Checks the options that do not depend on the storage, and fills in the defaults. */
-export function parseNodeOptions<Result>(options: NodeOptions<Result>): TimedSettings {
+export function parseNodeOptions<Result>(options: InternalNodeOptions<Result>): TimedSettings {
   const settings = parseSettings(options, 'node', { others: optionNames });
   const { id, join, addresses = {}, tuning } = options;
   parseNodeId(id, 'id');
@@ -145,7 +188,13 @@ export function parseNodeOptions<Result>(options: NodeOptions<Result>): TimedSet
   return { ...settings, timing: tuning?.timing ?? timingOf(settings) };
 }
 
-function checkWantedVoters({ id, wantedVoters, founders, addresses, platform }: NodeOptions<unknown>): void {
+function checkWantedVoters({
+  id,
+  wantedVoters,
+  founders,
+  addresses,
+  platform,
+}: InternalNodeOptions<unknown>): void {
   if (wantedVoters === undefined) return;
   if (founders !== undefined)
     throw new InvalidArgumentError('founders and wantedVoters are both set: use one of them');

@@ -1,9 +1,9 @@
 /** Assembles a node. This is the only shipped code that puts engine, log and transport together. */
-import { type Epoch, isSynodError, type NodeId, votersOf } from '@synod/core';
-import { onAbort, parseArray, parseFunction, parseFunctions, parseObject } from '@synod/core/toolkit';
+import { type Epoch, InvalidArgumentError, isSynodError, type NodeId, votersOf } from '@synod/core';
+import { onAbort, parseFunction, parseFunctions, parseNodeId, parseObject } from '@synod/core/toolkit';
 import type { CallOptions } from './calls/call-table.js';
 import { PeerCalls } from './calls/peer-calls.js';
-import { ClusterNode } from './cluster-node.js';
+import type { ClusterNode } from './cluster-node.js';
 import { NotReadyError } from './contracts/errors.js';
 import { EventStream } from './contracts/events.js';
 import type { JoinRequest } from './contracts/member-request.js';
@@ -11,20 +11,31 @@ import { closePlatform } from './contracts/platform.js';
 import { AddressBook } from './identity/address-book.js';
 import { foundedEpoch, recoveriesOf } from './identity/epoch.js';
 import { fingerprintOf, listOf } from './identity/stored-identity.js';
+import { InternalNode } from './internal-node.js';
 import { ClusterSearch } from './joining/cluster-search.js';
 import { answerJoin, checkSameCluster, joinCluster, recordOwnAddress } from './joining/joining.js';
+import { listFounders, listPeers } from './joining/peers-option.js';
 import { Probes } from './joining/probes.js';
 import { NodeLoop } from './loop/node-loop.js';
 import { recoverNode } from './loop/recovery.js';
 import { VoterChanges } from './members/voter-changes.js';
-import { type NodeOptions, parseNodeOptions, type TimedSettings } from './node-options.js';
+import {
+  commonOptionNames,
+  type InternalNodeOptions,
+  type NodeOptions,
+  parseNodeOptions,
+  type TimedSettings,
+} from './node-options.js';
 import { loadEngine } from './settings/engines.js';
+import { parseSettings } from './settings/settings.js';
 import { PeerProblems } from './status/waiting-report.js';
 import { limitTask } from './tasks/limit-task.js';
 import { typedSystemError } from './tasks/system-errors.js';
 
 /**
- * Opens a node. It resolves without waiting for other nodes, unless the node joins for the first time. The node takes part as
+ * Opens a node on a platform of your choice. For the real disk and network, `openSystemNode` is simpler.
+ *
+ * It resolves without waiting for other nodes, unless the node joins for the first time. The node takes part as
  * soon as enough peers have connected; {@link ClusterNode.ready} tells when.
  *
  * @param limits - Time limit and signal of the start. Default: none. A start that exceeds them closes the platform.
@@ -34,7 +45,7 @@ import { typedSystemError } from './tasks/system-errors.js';
  *
  * @example
  * ```ts
- * const platform = await openSystemPlatform({ id: 'n1', cluster: 'orders', directory: 'data/n1', listen: { port: 7001 } });
+ * const platform = memoryPlatform('n1', new MemoryNetwork(), new MemoryNodeStorage('1'.repeat(32)));
  * const node = await openNode({ id: 'n1', machine, platform });
  * await node.retry(() => node.submit(command));
  * ```
@@ -43,8 +54,39 @@ export async function openNode<Result>(
   options: NodeOptions<Result>,
   limits?: CallOptions,
 ): Promise<ClusterNode<Result>> {
+  const { platform } = parseObject(options, 'options');
+  let internal: InternalNodeOptions<Result>;
+  try {
+    internal = internalOptionsOf(options);
+  } catch (error) {
+    await closePlatform(platform).catch(() => undefined);
+    throw error;
+  }
+  return await openInternalNode(internal, limits);
+}
+
+function internalOptionsOf<Result>(options: NodeOptions<Result>): InternalNodeOptions<Result> {
+  if ('cluster' in options)
+    throw new InvalidArgumentError(
+      'cluster is an option of the platform: pass it to openSystemPlatform, or to your transport',
+    );
+  parseSettings(options, 'node', {
+    others: [...commonOptionNames, 'machine', 'platform', 'limits', 'wrapEngine'],
+  });
+  parseNodeId(options.id, 'id');
+  const { network } = parseObject(options.platform, 'platform');
+  const listed = network === undefined ? listFounders(options) : listPeers(options, network.savedMembers);
+  const { peers: _peers, address: _address, ...unchanged } = options;
+  return { ...unchanged, ...listed };
+}
+
+/** Like {@link openNode}, with the options and the members that only Synod's own packages use. */
+export async function openInternalNode<Result>(
+  options: InternalNodeOptions<Result>,
+  limits?: CallOptions,
+): Promise<InternalNode<Result>> {
   const { id, platform } = parseObject(options, 'options');
-  let starting: Promise<ClusterNode<Result>> | undefined;
+  let starting: Promise<InternalNode<Result>> | undefined;
   try {
     const settings = parseNodeOptions(options);
     parseFunctions(parseObject(platform, 'platform').storage, 'platform.storage', ['recover', 'close']);
@@ -59,9 +101,13 @@ export async function openNode<Result>(
   }
 }
 
-async function start<Result>(options: NodeOptions<Result>, settings: TimedSettings, signal: AbortSignal) {
+async function start<Result>(
+  options: InternalNodeOptions<Result>,
+  settings: TimedSettings,
+  signal: AbortSignal,
+) {
   const { platform } = options;
-  let opened: ClusterNode<Result> | undefined;
+  let opened: InternalNode<Result> | undefined;
   try {
     const events = new EventStream(options.id, platform.clock);
     if (options.onEvent !== undefined) events.subscribe(parseFunction(options.onEvent, 'onEvent'));
@@ -85,7 +131,7 @@ async function start<Result>(options: NodeOptions<Result>, settings: TimedSettin
       recoverNode(options, settings, founders, peers, choice),
     );
     loop.parts.incarnations.learnEpoch(epoch);
-    const node = new ClusterNode(loop, options, settings, addresses, problems);
+    const node = new InternalNode(loop, options, settings, addresses, problems);
     opened = node;
     node.ended.addEventListener('abort', () => platform.certificates?.close());
     onAbort(signal, () => loop.stop());
@@ -123,12 +169,12 @@ async function start<Result>(options: NodeOptions<Result>, settings: TimedSettin
 
 /** Starts the probes, and answers the requests that other nodes send to the address of this one. */
 function answerRequests(
-  node: ClusterNode<unknown>,
+  node: InternalNode<unknown>,
   loop: NodeLoop,
   addresses: AddressBook,
   problems: PeerProblems,
   search: ClusterSearch,
-  { join, joinNeedsAdd = false }: Pick<NodeOptions<unknown>, 'join' | 'joinNeedsAdd'>,
+  { join, joinNeedsAdd = false }: Pick<InternalNodeOptions<unknown>, 'join' | 'joinNeedsAdd'>,
 ): void {
   const { id, events, platform } = loop;
   const { network, clock, storage, transport } = platform;
@@ -176,7 +222,7 @@ function reportRefusal(events: EventStream, peer: NodeId, error: unknown): void 
 }
 
 /** Records the address of a node that may have moved. If its disk is an older copy, makes way for the original. */
-function followMove(node: ClusterNode<unknown>, loop: NodeLoop, addresses: AddressBook): void {
+function followMove(node: InternalNode<unknown>, loop: NodeLoop, addresses: AddressBook): void {
   recordOwnAddress(node, addresses).catch(() => {
     // A node that has failed stays connected until it is closed, and its peers accept one connection for each id.
     if (loop.parts.incarnations.loss !== undefined && addresses.isUnrecorded) addresses.disconnect();
@@ -185,7 +231,7 @@ function followMove(node: ClusterNode<unknown>, loop: NodeLoop, addresses: Addre
 
 /** Returns the founding members and the epoch, which a node that joins learns from the cluster, and whether its join is confirmed. */
 async function findFounders<Result>(
-  options: NodeOptions<Result>,
+  options: InternalNodeOptions<Result>,
   { engine }: TimedSettings,
   addresses: AddressBook,
   signal: AbortSignal,
@@ -195,8 +241,6 @@ async function findFounders<Result>(
   readonly hasJoined: boolean;
 }> {
   const { id, join, platform } = options;
-  // A string is iterable too, so it would be taken for a list of one-letter ids.
-  if (options.founders !== undefined) parseArray(options.founders, 'founders');
   const { identity } = platform.storage.incarnations;
   const recorded = identity?.founders;
   const saved = platform.network?.savedMembers;

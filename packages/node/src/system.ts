@@ -1,12 +1,17 @@
 /**
- * The platform of a real node: a write-ahead log in a directory, and WebSocket connections to the other nodes.
+ * A durable node: a write-ahead log in a directory, and WebSocket connections to the other nodes. {@link openSystemNode}
+ * opens one. {@link openSystemPlatform} returns only its platform, for a caller that replaces or observes a part of it.
  *
  * @module system
  */
 
 export { type ClearMarkOptions, clearMark } from './data-directory/clear-mark.js';
-export { readMemberFile, writeMemberFile } from './data-directory/member-file.js';
-export { systemScheduler } from './resource-limits/paced-input.js';
 export type { ApplicationOptions } from './system/application-node.js';
-export { describeCluster, type PeerCredentials } from './system/join-route.js';
-export * from './system/system-platform.js';
+export type { PeerCredentials } from './system/join-route.js';
+export { openSystemNode, type SystemNodeOptions } from './system/system-node.js';
+export {
+  openSystemPlatform,
+  type SystemPlatform,
+  type SystemPlatformOptions,
+  UnprotectedNodeError,
+} from './system/system-platform.js';

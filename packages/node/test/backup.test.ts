@@ -6,8 +6,7 @@ import { openWalDirectory, useWalDirectory } from '@synod/storage-wal';
 import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createCluster, readBackup, recoverQuorum, restore, saveBackup } from '../src/backup.js';
-import { type NodeOptions, openNode } from '../src/index.js';
-import { firstNumberAfter } from '../src/internal.js';
+import { firstNumberAfter, type InternalNodeOptions, openInternalNode } from '../src/internal.js';
 import { openSystemPlatform } from '../src/system.js';
 import { add, Counter } from './counter.js';
 
@@ -20,10 +19,10 @@ beforeEach(async () => {
 
 afterAll(cleanUp);
 
-async function start(directory: string, options: Partial<NodeOptions<unknown>> = {}) {
+async function start(directory: string, options: Partial<InternalNodeOptions<unknown>> = {}) {
   const machine = new Counter();
   const platform = await openSystemPlatform({ id: 'n1', cluster: 'c', directory, listen: { port: 0 } });
-  const node = await openNode({ id: 'n1', machine, platform, electionTimeoutMs: 100, ...options });
+  const node = await openInternalNode({ id: 'n1', machine, platform, electionTimeoutMs: 100, ...options });
   onTestFinished(() => node.stop());
   await node.ready();
   return {
@@ -102,7 +101,7 @@ describe.each(['raft', 'paxos'] as const)('a recovery of a damaged disk on %s', 
   const recover = (machine = new Counter()) => recoverQuorum({ directory: at('n1'), machine });
 
   /** Lets a single node add 1 ten times, and returns the last index. */
-  async function fill(options: Partial<NodeOptions<unknown>> = {}): Promise<number> {
+  async function fill(options: Partial<InternalNodeOptions<unknown>> = {}): Promise<number> {
     const { node, add } = await start(at('n1'), { engine, ...options });
     for (let count = 0; count < 9; count++) await add(1);
     const last = await add(1);
@@ -255,7 +254,7 @@ describe('a new cluster', () => {
 describe('scheduled backups', () => {
   it('keep the newest ones, leave other files alone, and continue their interval after a restart', async () => {
     const saved: string[] = [];
-    const options = (backupIntervalMs: number): Partial<NodeOptions<unknown>> => ({
+    const options = (backupIntervalMs: number): Partial<InternalNodeOptions<unknown>> => ({
       backupDirectory: at('backups'),
       backupIntervalMs,
       backupsKept: 2,

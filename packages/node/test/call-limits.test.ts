@@ -2,13 +2,14 @@
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { deferred } from '@synod/core/toolkit';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { CallOptions, ClusterNode } from '../src/index.js';
+import type { CallOptions } from '../src/index.js';
+import type { InternalNode } from '../src/internal.js';
 import { engineNames } from './engines.js';
 import { ids, Nodes, stop } from './nodes.js';
 
 const command = Uint8Array.of(1);
 const never = () => new Promise<never>(() => {});
-type Call = (node: ClusterNode<unknown>, options: CallOptions) => Promise<unknown>;
+type Call = (node: InternalNode<unknown>, options: CallOptions) => Promise<unknown>;
 /** Calls that wait while no message arrives, with the effect of giving up. */
 const waiting: Record<string, readonly [Call, string]> = {
   submit: [(node, options) => node.submit(command, options), 'unknown'],

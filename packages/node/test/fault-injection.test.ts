@@ -13,7 +13,7 @@ import {
 } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
-import type { ClusterNode } from '../src/index.js';
+import type { InternalNode } from '../src/internal.js';
 import { engines } from './engines.js';
 import { openTestNode } from './open-node.js';
 import { eventually } from './raft-cluster.js';
@@ -47,7 +47,7 @@ class Journal implements StateMachine<number> {
 }
 
 interface Node {
-  readonly node: ClusterNode<number>;
+  readonly node: InternalNode<number>;
   readonly journal: Journal;
 }
 

@@ -6,7 +6,8 @@ import type { FileHandle, FileSystem, NodeId } from '@synod/core';
 import { MemoryNetwork } from '@synod/core/memory';
 import { nodeFileSystem, openWal } from '@synod/storage-wal';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { ClusterNode, NodeEvent, ProposeOptions } from '../src/index.js';
+import type { NodeEvent } from '../src/index.js';
+import type { InternalNode, SubmitOptions } from '../src/internal.js';
 import { add, type Count, Counter } from './counter.js';
 import { engines } from './engines.js';
 import { openTestNode } from './open-node.js';
@@ -59,7 +60,7 @@ class FillableDisk {
 interface Node {
   readonly id: NodeId;
   readonly disk: FillableDisk;
-  readonly node: ClusterNode<Count>;
+  readonly node: InternalNode<Count>;
   readonly counter: Counter;
 }
 
@@ -91,7 +92,7 @@ async function startAll(ids: readonly NodeId[]): Promise<readonly Node[]> {
   );
 }
 
-function isFull(node: ClusterNode<Count>): boolean {
+function isFull(node: InternalNode<Count>): boolean {
   return node.status().explanation.includes('the disk is full');
 }
 
@@ -194,7 +195,7 @@ describe('a full disk', () => {
     // A follower refuses a read until it has heard of the new leader.
     for (const { node, counter } of nodes)
       expect(await node.retry(() => node.read(() => counter.total))).toBe(3);
-    const propose = async (options: ProposeOptions) =>
+    const propose = async (options: SubmitOptions) =>
       (await leading(nodes)).node.propose(add(4), options).then(
         () => 'applied',
         (error: { readonly code: string }) => error.code,

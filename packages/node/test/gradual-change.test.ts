@@ -1,6 +1,7 @@
 import type { Member, Membership } from '@synod/core';
 import { afterEach, describe, expect, it } from 'vitest';
-import { type ClusterNode, ConflictError, NotLeaderError, TimedOutError } from '../src/index.js';
+import { ConflictError, NotLeaderError, TimedOutError } from '../src/index.js';
+import type { InternalNode } from '../src/internal.js';
 import { changeMembershipWhenCaughtUp } from '../src/members/gradual-change.js';
 import { add } from './counter.js';
 import { eventually, TestCluster, type TestClusterOptions, type TestNode } from './raft-cluster.js';
@@ -38,7 +39,7 @@ async function stopped(change: Promise<unknown>): Promise<Error> {
 }
 
 function changeTo(
-  node: ClusterNode<unknown>,
+  node: InternalNode<unknown>,
   target: Membership,
   { timeoutMs = 60_000, ifMembershipIndex = node.status().engine.membershipIndex ?? 0 } = {},
 ) {

@@ -6,7 +6,7 @@ import { isSynodError } from '@synod/core';
 import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { ClusterNode } from '../src/index.js';
+import type { InternalNode } from '../src/internal.js';
 import { engines } from './engines.js';
 import { openTestNode, type TestParts } from './open-node.js';
 
@@ -81,7 +81,7 @@ class Sum {
 }
 
 interface Node {
-  readonly node: ClusterNode<number>;
+  readonly node: InternalNode<number>;
   readonly sum: Sum;
 }
 

@@ -1,14 +1,15 @@
 import type { Membership } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage, type MemoryNodeStorageOptions } from '@synod/core/memory';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { ClusterNode, NodeLimits } from '../src/index.js';
+import type { NodeLimits } from '../src/index.js';
+import type { InternalNode } from '../src/internal.js';
 import { Counter } from './counter.js';
 import { type EngineLimits, engines } from './engines.js';
 import { openTestNode } from './open-node.js';
 
 const mebibyte = 1024 * 1024;
 const incarnation = '0123456789abcdef0123456789abcdef';
-const opened: ClusterNode<unknown>[] = [];
+const opened: InternalNode<unknown>[] = [];
 
 afterEach(async () => {
   await Promise.all(opened.splice(0).map((node) => node.stop()));
@@ -26,7 +27,7 @@ interface Setting {
 }
 
 /** Opens a single node with a transport and a storage that have given limits. */
-async function open(setting: Setting): Promise<ClusterNode<unknown>> {
+async function open(setting: Setting): Promise<InternalNode<unknown>> {
   const { engine = 'raft', limits = {}, options = {}, payloadBytesMax, storage = {} } = setting;
   const node = await openTestNode({
     engine: engines[engine](options),

@@ -1,21 +1,19 @@
 /** Opens a node on a platform whose parts the test chooses, with any engine. */
 import { type Clock, type NodeStorage, Random, type Transport } from '@synod/core';
+import { Scheduler, systemClock, systemDefer } from '../src/index.js';
 import {
-  type ClusterNode,
+  type InternalNode,
+  type InternalNodeOptions,
   loadEngine,
-  type NodeOptions,
-  openNode,
+  openInternalNode,
   type PeerNetwork,
-  Scheduler,
-  systemClock,
-  systemDefer,
-} from '../src/index.js';
+} from '../src/internal.js';
 import type { TestEngine } from './engines.js';
 
 /** Options of a node that tests change. */
 export interface TestSettings
   extends Pick<
-    NodeOptions<unknown>,
+    InternalNodeOptions<unknown>,
     'founders' | 'limits' | 'snapshotEntries' | 'snapshotBytes' | 'onEvent' | 'evaluate'
   > {
   readonly tickMs?: number;
@@ -24,7 +22,7 @@ export interface TestSettings
 }
 
 /** The parts of a node. */
-export interface TestParts<Result> extends Pick<NodeOptions<Result>, 'id' | 'machine'> {
+export interface TestParts<Result> extends Pick<InternalNodeOptions<Result>, 'id' | 'machine'> {
   readonly engine: TestEngine;
   readonly storage: NodeStorage;
   readonly transport: Transport;
@@ -38,7 +36,7 @@ let starts = 0;
 
 export function openTestNode<Result>(
   options: TestParts<Result> & TestSettings,
-): Promise<ClusterNode<Result>> {
+): Promise<InternalNode<Result>> {
   const { engine, storage, transport, clock = systemClock, ...settings } = options;
   const { tickMs = 50, probedWithinMs, ...rest } = settings;
   const platform = {
@@ -51,7 +49,7 @@ export function openTestNode<Result>(
     ...(probedWithinMs === undefined ? {} : { network: networkOf(probedWithinMs) }),
   };
   const timing = { tickMs, electionTicks: 10, heartbeatTicks: 2 };
-  return openNode({
+  return openInternalNode({
     ...rest,
     platform,
     engine: engine.codec.kind,

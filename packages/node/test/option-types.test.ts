@@ -2,6 +2,7 @@
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { expect, it } from 'vitest';
 import { memoryPlatform, openNode } from '../src/index.js';
+import { internalsOf } from '../src/internal.js';
 import { Counter } from './counter.js';
 
 const platform = (wrong: object = {}) => ({
@@ -18,7 +19,13 @@ const invalid = (message: RegExp) => ({
 it.each([
   [undefined, /options is undefined: it must be an object/],
   // A string would otherwise be treated as a list of one-letter ids.
-  [{ founders: 'n1' }, /founders is "n1": it must be an array/],
+  [{ peers: 'n1' }, /peers is "n1": it must be an object/],
+  [{ peers: ['n1'] }, /a property for each node/],
+  [{ founders: ['n1'] }, /"founders" in options is not known.*peers/],
+  [{ evaluate: () => {} }, /"evaluate" in options is not known/],
+  [{ cluster: 'orders' }, /cluster is an option of the platform/],
+  [{ join: 'ws://127.0.0.1:1' }, /this platform has no addresses/],
+  [{ platform: undefined }, /platform is undefined/],
   [{ platform: platform({ storage: undefined }) }, /storage is undefined/],
   [{ platform: platform({ transport: {} }) }, /transport.start is undefined: it must be a function/],
   [{ platform: platform({ clock: 5 }) }, /clock is 5/],
@@ -33,8 +40,14 @@ it.each([
   await expect(Reflect.apply(openNode, undefined, [options])).rejects.toMatchObject(invalid(message));
 });
 
+it('peers found the cluster on a platform without addresses', async () => {
+  const node = await openNode({ ...right(), peers: { n1: 'memory', n2: 'memory' } });
+  expect(node.status().founders).toEqual(['n1', 'n2']);
+  await node.stop();
+});
+
 it('a node rejects arguments of wrong types, and shares no membership with its caller', async () => {
-  const node = await openNode(right());
+  const node = internalsOf(await openNode(right()));
   await node.waitForLeader();
   const command = Uint8Array.of(1);
   for (const [method, values, message] of [

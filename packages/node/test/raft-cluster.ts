@@ -2,7 +2,8 @@
 import type { NodeId } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import type { RaftLimits } from '@synod/raft';
-import type { ClusterNode, NodeEvent } from '../src/index.js';
+import type { NodeEvent } from '../src/index.js';
+import type { InternalNode } from '../src/internal.js';
 import { type Count, Counter } from './counter.js';
 import { engines } from './engines.js';
 import { openTestNode, type TestSettings } from './open-node.js';
@@ -10,7 +11,7 @@ import { openTestNode, type TestSettings } from './open-node.js';
 /** One running node. */
 export interface TestNode {
   readonly id: NodeId;
-  readonly node: ClusterNode<Count>;
+  readonly node: InternalNode<Count>;
   readonly counter: Counter;
 }
 

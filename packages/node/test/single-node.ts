@@ -1,7 +1,8 @@
 /** One node with a scripted engine. The test controls storage, transport and clock. */
 import type { EngineStart } from '@synod/core';
 import { ManualClock, MemoryNodeStorage } from '@synod/core/memory';
-import type { ClusterNode, NodeEvent } from '../src/index.js';
+import type { NodeEvent } from '../src/index.js';
+import type { InternalNode } from '../src/internal.js';
 import { type Count, Counter } from './counter.js';
 import { openTestNode, type TestSettings } from './open-node.js';
 import { actAlone, HeldDefer, HeldTransport, noteCodec, ScriptedEngine, settled } from './scripted-engine.js';
@@ -23,7 +24,7 @@ export interface SoloOptions extends TestSettings {
 
 /** Components for a test. */
 export interface Solo {
-  readonly node: ClusterNode<Count>;
+  readonly node: InternalNode<Count>;
   readonly engine: ScriptedEngine;
   readonly counter: Counter;
   readonly storage: MemoryNodeStorage;

@@ -1,6 +1,7 @@
 /** Operators who change the members through the nodes' own API and check the result. */
 import { isSynodError, type Random, votersOf } from '@synod/core';
-import type { ClusterMember, MemberService } from '@synod/node';
+import type { ClusterMember } from '@synod/node';
+import type { MemberService } from '@synod/node/internal';
 import { pick } from '@synod/testing/simulation';
 import type { RuntimeCluster } from './runtime-cluster.js';
 import type { RuntimeNode } from './runtime-node.js';

@@ -4,7 +4,7 @@
  * while the process is paused. So the code under test needs no support for crashes.
  */
 import type { Clock, Defer, NodeId, Random } from '@synod/core';
-import type { SavedMembers } from '@synod/node';
+import type { SavedMembers } from '@synod/node/internal';
 import { type DriveOperation, SimulatedDrive } from '@synod/testing';
 import { exponential } from '@synod/testing/simulation';
 import type { World } from './world.js';

@@ -1,7 +1,7 @@
 /** Runs one simulation of real nodes: faults under load, then recovery, then the final checks. */
 import { type EngineMessage, type NodeId, Random, type StateMachine } from '@synod/core';
 import { parseKnown, parseObject } from '@synod/core/toolkit';
-import { loadEngine } from '@synod/node';
+import { loadEngine } from '@synod/node/internal';
 import { pick } from '@synod/testing/simulation';
 import { AppliedCommands } from './applied-commands.js';
 import { checkDamage, checkRemovedNodes, recover, recoveryMsMax } from './cluster-checks.js';

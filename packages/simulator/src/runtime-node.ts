@@ -1,5 +1,5 @@
 /**
- * One node of a simulated cluster: runs `openNode` on a simulated platform, ends its process, restarts it as a
+ * One node of a simulated cluster: runs `openInternalNode` on a simulated platform, ends its process, restarts it as a
  * supervisor would, and delivers the calls of clients to it.
  */
 import {
@@ -10,7 +10,8 @@ import {
   type Random,
   type StateMachine,
 } from '@synod/core';
-import { type ClusterNode, type NodeEvent, openNode, type Platform, Scheduler } from '@synod/node';
+import { type NodeEvent, type Platform, Scheduler } from '@synod/node';
+import { type InternalNode, openInternalNode } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
 import { pick } from '@synod/testing/simulation';
 import { AppliedCommands, type ThrowingCommands, WatchedStateMachine } from './applied-commands.js';
@@ -47,7 +48,7 @@ export type MembershipStatus = Pick<EngineStatus, 'membership' | 'membershipInde
 
 /** An open node with its state machine. */
 export interface OpenNode {
-  readonly node: ClusterNode<unknown>;
+  readonly node: InternalNode<unknown>;
   readonly machine: StateMachine<unknown>;
   /** Number of calls that the replica has not answered yet. */
   calls: number;
@@ -78,7 +79,7 @@ export class RuntimeNode {
   open: OpenNode | undefined;
   state: 'down' | 'starting' | 'up' | 'closing' = 'down';
   /** The node while it is up or closing. */
-  running: ClusterNode<unknown> | undefined;
+  running: InternalNode<unknown> | undefined;
   /** Address on which the node listens from its next start. */
   address: string;
   /** The option `wantedVoters` of its next start, in a simulation of deploys. An empty list stands for none. */
@@ -269,7 +270,7 @@ export class RuntimeNode {
     const { stateMachine, opened } = this.#createMachine();
     const first = { index: 0, members: founders.map((each) => ({ id: each, address: firstAddress(each) })) };
     const ticks = { tickMs, electionTicks: timing.electionTicks, heartbeatTicks: timing.heartbeatTicks };
-    const node = await (subject.openNode ?? openNode)({
+    const node = await (subject.openNode ?? openInternalNode)({
       id,
       platform,
       machine: stateMachine,
@@ -360,7 +361,7 @@ export class RuntimeNode {
     const { workload, commands, throwing, world } = this.#cluster;
     const machine = workload.createMachine();
     const fixed = new Set(throwing.fixed);
-    let own: ClusterNode<unknown> | undefined;
+    let own: InternalNode<unknown> | undefined;
     const stateMachine = new WatchedStateMachine(workload.inspect?.(machine, this.id) ?? machine, {
       node: this.id,
       // As the only member of its own cluster, the node applies different commands from those of the main cluster.
@@ -369,7 +370,7 @@ export class RuntimeNode {
       throwsAt: (index) => !fixed.has(index) && throwing.throwsAt(index, this.id),
       fail: (rule, message) => world.fail(rule, message),
     });
-    const opened = (node: ClusterNode<unknown>) => {
+    const opened = (node: InternalNode<unknown>) => {
       own = node;
       this.open = { node, machine, calls: 0 };
       return machine;
@@ -427,7 +428,7 @@ export class RuntimeNode {
     if (event.type === 'membershipChanged')
       this.#announced = { membership: event.membership, membershipIndex: event.index };
     if (event.type === 'commitAdvanced' && haveMembersChanged) {
-      // A node that announces a new address can lead and commit before `openNode` has returned.
+      // A node that announces a new address can lead and commit before `openInternalNode` has returned.
       const announced = this.#announced;
       const status = open?.node.status().engine ?? (announced && { commitIndex: event.to, ...announced });
       if (status !== undefined) this.#cluster.noticeCommit(status);

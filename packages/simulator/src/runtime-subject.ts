@@ -16,7 +16,8 @@ import {
   SynodError,
   type Transport,
 } from '@synod/core';
-import type { ClusterNode, openNode } from '@synod/node';
+import type { ClusterNode } from '@synod/node';
+import type { openInternalNode } from '@synod/node/internal';
 import { openWal, type WalOptions } from '@synod/storage-wal/portable';
 import { pick } from '@synod/testing/simulation';
 import type { RuntimeRule } from './world.js';
@@ -204,8 +205,12 @@ export interface RuntimeSubject<
   readonly createWorkload: (report: ReportFailure) => RuntimeWorkload<Machine, Result>;
   /** Transport under test. Default: nodes use the simulated network directly. */
   readonly transport?: RuntimeTransport | undefined;
-  /** Opens nodes. Default: `openNode` of `@synod/node`. */
-  readonly openNode?: typeof openNode | undefined;
+  /**
+   * Opens nodes, in place of `openInternalNode`, to plant a bug.
+   *
+   * @internal
+   */
+  readonly openNode?: typeof openInternalNode | undefined;
 }
 
 /** The node did not answer: it is down, or its process ended before it answered. */

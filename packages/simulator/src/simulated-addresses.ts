@@ -1,6 +1,6 @@
 /** Addresses on the simulated network: which nodes can connect, and the requests that nodes send to an address. */
 import type { NodeId } from '@synod/core';
-import type { JoinRequest, MemberList, PeerNetwork } from '@synod/node';
+import type { JoinRequest, MemberList, PeerNetwork } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
 import type { Machine } from './machine.js';
 import { NoAnswerError } from './runtime-subject.js';

@@ -2,7 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogIndex, type NodeId, SynodError } from '@synod/core';
 import { parseInteger, parseKnown, parseNodeId } from '@synod/core/toolkit';
-import type { ClusterNode, MemberList, MemberRequest, NodeEvent, NodeOptions, Platform } from '@synod/node';
+import type { ClusterNode, NodeEvent, NodeOptions, Platform } from '@synod/node';
+import { type InternalNode, internalsOf, type MemberList, type MemberRequest } from '@synod/node/internal';
 import { loadCode } from '@synod/node/internal/tasks';
 import type { ExplainDocument, Finding, StopDocument } from './documents/explain-documents.js';
 import { describeNode, describeSettings, systemOf } from './documents/node-status.js';
@@ -117,7 +118,7 @@ export class NodeObserver {
   readonly #explain = explainer(() => this.#observeCluster());
   /** The codes that have a series. It stays after its finding has ended. */
   readonly #findingCodes = new Set(['REQUESTS_FAIL', 'REQUESTS_SLOW', 'CLIENTS_REFUSED']);
-  #node: ClusterNode<unknown> | undefined;
+  #node: InternalNode<unknown> | undefined;
   #signals: NodeSignals | undefined;
   /** Present if the node was opened with the hooks. */
   #log: LogTail | undefined;
@@ -177,7 +178,8 @@ export class NodeObserver {
   }
 
   /** Starts to measure a node, and to answer the observers of its peers. `settings` are compared with theirs. */
-  attach(node: ClusterNode<unknown>, settings: object = {}): void {
+  attach(opened: ClusterNode<unknown>, settings: object = {}): void {
+    const node = internalsOf(opened);
     this.#settings = describeSettings({ ...settings, ...node.settings }, this.#options.program);
     this.#node = node;
     if (this.#log === undefined) {
@@ -280,7 +282,7 @@ export class NodeObserver {
    *
    * @internal
    */
-  attached(): ClusterNode<unknown> {
+  attached(): InternalNode<unknown> {
     if (this.#node === undefined)
       throw new SynodError({ code: 'STARTING', message: `node ${this.id} is starting`, retryable: true });
     return this.#node;

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { isSynodError, type SynodError } from '@synod/core';
 import { describeThrown, invariant } from '@synod/core/toolkit';
 import { fieldOf, parseJson, RestError, readErrorDocument } from '@synod/etcd-server/internal/http';
-import type { MemberRequest } from '@synod/node';
+import type { MemberRequest } from '@synod/node/internal';
 import type { MembersDocument } from '@synod/telemetry';
 import type { PutDocument, ReadDocument } from '@synod/telemetry/internal';
 import type { ClientSecurity } from '../security/security-options.js';

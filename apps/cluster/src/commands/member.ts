@@ -2,7 +2,7 @@
 
 import { parseNodeId } from '@synod/core/toolkit';
 import { parseIntegerText } from '@synod/etcd-server/internal/http';
-import type { MemberRequest } from '@synod/node';
+import type { MemberRequest } from '@synod/node/internal';
 import type { MembersDocument } from '@synod/telemetry';
 import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';

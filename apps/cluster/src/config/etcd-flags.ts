@@ -4,7 +4,7 @@
  */
 import { InvalidArgumentError } from '@synod/core';
 import { parseChoice } from '@synod/core/toolkit';
-import type { SettingName } from '@synod/node';
+import type { SettingName } from '@synod/node/internal';
 import { type FlagValue, itemsOf, offerValue, parseBoolean, parseDurationMs } from './flag-values.js';
 
 /** Flags that are translated into settings or only checked, with their descriptions. */

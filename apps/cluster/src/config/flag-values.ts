@@ -1,7 +1,8 @@
 /** Converts the text of a flag, a variable or a key of the configuration file to the type of its setting. */
 import { InvalidArgumentError } from '@synod/core';
 import { timerDelayMsMax } from '@synod/core/toolkit';
-import type { JwtSettings, Setting } from '@synod/node';
+import type { JwtSettings } from '@synod/node';
+import type { Setting } from '@synod/node/internal';
 import { readSecurityFile } from '../security/security-files.js';
 
 /** A value as the operator has written it. */

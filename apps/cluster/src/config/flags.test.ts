@@ -1,7 +1,7 @@
 import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
 import * as path from 'node:path';
-import type { ProgramSettings } from '@synod/node';
+import type { ProgramSettings } from '@synod/node/internal';
 import { afterAll, describe, expect, it } from 'vitest';
 import { type Flags, readFlags } from './flags.js';
 

@@ -5,8 +5,14 @@
 import { readFile } from 'node:fs/promises';
 import { InvalidArgumentError } from '@synod/core';
 import { nearestName } from '@synod/core/toolkit';
-import type { ProgramSettings, SettingName } from '@synod/node';
-import { kebabCase, parseSettings, settingTable, spellSetting } from '@synod/node/internal';
+import {
+  kebabCase,
+  type ProgramSettings,
+  parseSettings,
+  type SettingName,
+  settingTable,
+  spellSetting,
+} from '@synod/node/internal';
 import { describeCauses } from '@synod/telemetry/internal';
 
 import { canonicalFlag, fileSections, otherFlags, translateOtherFlags } from './etcd-flags.js';

@@ -1,7 +1,6 @@
 /** The help of `synod node` and `synod etcd`, derived from the table of settings. */
 
-import type { SettingName } from '@synod/node';
-import { parseSettings, settingTable, spellSetting } from '@synod/node/internal';
+import { parseSettings, type SettingName, settingTable, spellSetting } from '@synod/node/internal';
 import type { Command } from 'commander';
 // biome-ignore lint/correctness/useImportExtensions: it is a JSON file, which a test generates from the table
 import descriptions from './descriptions.json' with { type: 'json' };

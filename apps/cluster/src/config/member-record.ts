@@ -13,10 +13,8 @@ import {
   readRestoredEtcdDirectory,
   transportAddressOf,
 } from '@synod/etcd-server/internal';
-import type { SavedMembers } from '@synod/node';
 import { seedNode } from '@synod/node/backup';
-import { firstNumberAfter } from '@synod/node/internal';
-import { readMemberFile, writeMemberFile } from '@synod/node/system';
+import { firstNumberAfter, readMemberFile, type SavedMembers, writeMemberFile } from '@synod/node/internal';
 import { describeCauses } from '@synod/telemetry/internal';
 import { isWildcard } from '../addresses.js';
 

@@ -9,8 +9,7 @@ import * as path from 'node:path';
 import { createSecureContext, getCiphers } from 'node:tls';
 import { InvalidArgumentError } from '@synod/core';
 import type { ClientPortSecurity, ListenAddress, TlsPolicy } from '@synod/etcd-server/internal/http';
-import type { SettingName } from '@synod/node';
-import { isLoopback } from '@synod/node/system';
+import { isLoopback, type SettingName } from '@synod/node/internal';
 import { createDirectory, ownerOnly } from '@synod/storage-wal';
 import { describeCauses } from '@synod/telemetry/internal';
 

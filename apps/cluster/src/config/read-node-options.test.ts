@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { createCluster } from '@synod/node/backup';
-import { writeMemberFile } from '@synod/node/system';
+import { writeMemberFile } from '@synod/node/internal';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { readFlags } from './flags.js';
 import { readNodeOptions } from './read-node-options.js';

@@ -2,9 +2,7 @@
 import { InvalidArgumentError } from '@synod/core';
 import { type EtcdUrl, parseEtcdUrl } from '@synod/etcd-server/internal';
 import type { ListenAddress } from '@synod/etcd-server/internal/http';
-import type { SettingName } from '@synod/node';
-import { checkEffects, pickSettings } from '@synod/node/internal';
-import { readMemberFile } from '@synod/node/system';
+import { checkEffects, pickSettings, readMemberFile, type SettingName } from '@synod/node/internal';
 import { type NodeAddress, parseHostPort, parseNodeAddresses } from '../addresses.js';
 import type { NodeOptions } from '../node/node-options.js';
 import type { Flags } from './flags.js';

@@ -7,8 +7,15 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { embed, startEtcd } from '@synod/etcd-server';
 import { EtcdServer, storeOf } from '@synod/etcd-server/internal';
-import type { ClusterNode, Program, SettingName } from '@synod/node';
-import { checkEffects, parseSettings, settingTable, spellSetting } from '@synod/node/internal';
+import {
+  checkEffects,
+  type InternalNode,
+  type Program,
+  parseSettings,
+  type SettingName,
+  settingTable,
+  spellSetting,
+} from '@synod/node/internal';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { machine, open } from 'synod';
 import { openCluster } from 'synod/testing';
@@ -20,7 +27,7 @@ import { readFlags, settingNames, variableOf } from './flags.js';
 import { readNodeOptions } from './read-node-options.js';
 
 /** The package does not export this class. */
-const nodePrototype: ClusterNode<unknown> = await startEtcd().then(async (etcd) => {
+const nodePrototype: InternalNode<unknown> = await startEtcd().then(async (etcd) => {
   const node = storeOf(await etcd.leader())?.node;
   await etcd.close();
   return Object.getPrototypeOf(node);
@@ -94,7 +101,7 @@ async function expectToReach(
   const stopping = vi.spyOn(nodePrototype, 'stop');
   const closing = vi.spyOn(EtcdServer.prototype, 'close');
   await (await start()).close();
-  const node = stopping.mock.contexts.at(-1) as ClusterNode<unknown>;
+  const node = stopping.mock.contexts.at(-1) as InternalNode<unknown>;
   const server = closing.mock.contexts.at(-1) as EtcdServer | undefined;
   vi.restoreAllMocks();
   const ofNode = Object.fromEntries(namesOf('node').map((name) => [name, settings[name]]));

@@ -1,8 +1,7 @@
 /** Options that several commands share: the settings of nodes, certificates and tokens. */
 
 import type { ClientPortSecurity } from '@synod/etcd-server/internal/http';
-import type { SettingName } from '@synod/node';
-import { settingTable, spellSetting } from '@synod/node/internal';
+import { type SettingName, settingTable, spellSetting } from '@synod/node/internal';
 import { type Command, Option } from 'commander';
 import { type FlagValues, formatFlags, readFlags, variableOf } from './flags.js';
 import { describeSetting } from './help.js';

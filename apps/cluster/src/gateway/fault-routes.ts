@@ -13,7 +13,7 @@ import {
   RestError,
   route,
 } from '@synod/etcd-server/internal/http';
-import { isLoopback } from '@synod/node/system';
+import { isLoopback } from '@synod/node/internal';
 import type { EventFeed } from '@synod/telemetry/internal';
 import { parseFault } from '../api/fault-kinds.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';

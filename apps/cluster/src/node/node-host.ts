@@ -2,8 +2,7 @@
 import type { NodeId } from '@synod/core';
 import { ClientPort, StoreHost, StoreObserver } from '@synod/etcd-server/internal';
 import { reachableHost, urlOf } from '@synod/etcd-server/internal/http';
-import type { NodeUrls } from '@synod/node';
-import { storeKind } from '@synod/node/internal';
+import { type NodeUrls, storeKind } from '@synod/node/internal';
 import { openSystemPlatform, type SystemPlatform } from '@synod/node/system';
 import type { EventFeed, LogThreshold } from '@synod/telemetry/internal';
 import { traced, tracing } from '../api/process-tracing.js';

@@ -4,7 +4,7 @@ import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { rootCertificates } from 'node:tls';
 import type { NodeId } from '@synod/core';
-import { parseAddress } from '@synod/node';
+import { parseAddress } from '@synod/node/internal';
 import type { TransportTls } from '@synod/transport-ws';
 import type { PeerSecurity } from './security-options.js';
 

@@ -7,13 +7,8 @@ import { open } from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type EngineKind, Random, type StateMachine } from '@synod/core';
-import {
-  type ClusterNode,
-  systemClock as clock,
-  systemDefer as defer,
-  openNode,
-  Scheduler,
-} from '@synod/node';
+import { systemClock as clock, systemDefer as defer, Scheduler } from '@synod/node';
+import { type InternalNode, openInternalNode } from '@synod/node/internal';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import { createWebSocketTransport, type WebSocketTransport } from '@synod/transport-ws';
 import { quantile, type Row, times } from '../measuring.js';
@@ -21,7 +16,7 @@ import { type BenchOptions, takeTurns } from './harness.js';
 import { measuredEngines } from './in-memory-cluster.js';
 
 interface Node {
-  readonly node: ClusterNode<number>;
+  readonly node: InternalNode<number>;
   readonly storage: WalStorage;
   readonly transport: WebSocketTransport;
 }
@@ -104,7 +99,13 @@ async function startNodes(folder: string, engine: EngineKind): Promise<readonly 
         random: new Random(id),
       };
       const settings = { engine, snapshotEntries: 100_000 };
-      const node = await openNode({ id, founders: ids, platform, machine: commandCounter(), ...settings });
+      const node = await openInternalNode({
+        id,
+        founders: ids,
+        platform,
+        machine: commandCounter(),
+        ...settings,
+      });
       return { node, storage, transport };
     }),
   );

@@ -4,7 +4,8 @@
  * node applies committed entries. Only the disk and the sockets are missing.
  */
 import type { DurableWrite, EngineMessage, NodeId, ProposedCommand } from '@synod/core';
-import { type EngineChoice, loadEngine } from '@synod/node';
+import type { EngineChoice } from '@synod/node';
+import { loadEngine } from '@synod/node/internal';
 import { DiskModel, SteppedCluster, type SteppedNode } from '@synod/testing';
 
 /** The engines that the benchmarks compare. Raft is first, because the others are compared with it. */

@@ -1,6 +1,6 @@
 /** What the seed runner and the search for planted bugs need from a simulation: of the engine, nodes or applications. */
 import type { EtcdServer, KvStateMachine } from '@synod/etcd-server/internal';
-import type { openNode } from '@synod/node';
+import type { openInternalNode } from '@synod/node/internal';
 import type { createMultiPaxosEngine, SingleDecreePaxos } from '@synod/paxos';
 import type { createRaftEngine } from '@synod/raft';
 import type { ApplicationRunOptions } from '@synod/simulator/internal/applications';
@@ -41,7 +41,7 @@ export interface Parts {
   readonly createPaxos?: typeof createMultiPaxosEngine;
   readonly SingleDecreePaxos?: typeof SingleDecreePaxos;
   readonly createRegisters?: () => RegisterMachine;
-  readonly openNode?: typeof openNode;
+  readonly openNode?: typeof openInternalNode;
   readonly EtcdServer?: typeof EtcdServer;
   readonly openWal?: typeof openWal;
   readonly createStore?: () => KvStateMachine;

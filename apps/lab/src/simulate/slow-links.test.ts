@@ -3,7 +3,7 @@
  * accepts everything at once and delivers it in order, like a kernel with a large buffer.
  */
 import { type EngineKind, Random, type StateMachine } from '@synod/core';
-import { loadEngine, openNode } from '@synod/node';
+import { loadEngine, openInternalNode } from '@synod/node/internal';
 import type { RuntimeSubject } from '@synod/simulator';
 import { RuntimeCluster, type RuntimeNode, recover, World } from '@synod/simulator/internal';
 import { openWal } from '@synod/storage-wal/portable';
@@ -163,7 +163,7 @@ function subjectOf(engine: EngineKind, machine: Ballast): RuntimeSubject {
     transport: onSimulatedSockets(createSocketTransport),
     storage: ({ node, fileSystem }) =>
       openWal({ fileSystem, incarnation: node.slice(1).repeat(32), reserveBytes: 0, preallocateBytes: 0 }),
-    openNode: (options) => openNode({ ...options, snapshotEntries, retainedEntries: 5 }),
+    openNode: (options) => openInternalNode({ ...options, snapshotEntries, retainedEntries: 5 }),
     createWorkload: () => ({
       createMachine: () => machine,
       hash: () => '',

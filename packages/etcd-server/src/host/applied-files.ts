@@ -1,6 +1,6 @@
 /** Selects the files of a recording that a running node may hand out. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterNode } from '@synod/node';
+import type { InternalNode } from '@synod/node/internal';
 import type { NodeRecording, RecordingFile } from '@synod/telemetry/internal';
 import { RestError } from '../http/rest-errors.js';
 
@@ -12,7 +12,7 @@ import { RestError } from '../http/rest-errors.js';
 export async function appliedFiles(
   newest: readonly RecordingFile[],
   { run, peerCommitIndex }: Pick<NodeRecording, 'run' | 'peerCommitIndex'>,
-  node: Pick<ClusterNode<unknown>, 'status'>,
+  node: Pick<InternalNode<unknown>, 'status'>,
   timeoutMs: number,
 ): Promise<readonly RecordingFile[]> {
   const deadlineMs = performance.now() + timeoutMs;

@@ -4,7 +4,7 @@
  */
 
 import type { CloseOptions } from '@synod/etcd-client';
-import type { ClusterNode } from '@synod/node';
+import type { InternalNode } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
 
 const method = 'etcd.isClosing';
@@ -13,12 +13,12 @@ const times = { waitMs: 30_000, pauseMs: 100, answerMs: 1000 };
 
 /** The shutdown of one embedded node, as its peers see it. */
 export class ClosingTogether {
-  readonly #node: ClusterNode<unknown>;
+  readonly #node: InternalNode<unknown>;
   #isClientClosing = false;
   /** The limits of all calls of `close`. */
   readonly #limits: { readonly endMs: number; readonly signal: AbortSignal | undefined }[] = [];
 
-  constructor(node: ClusterNode<unknown>) {
+  constructor(node: InternalNode<unknown>) {
     this.#node = node;
     node.peers.handle(method, () => Uint8Array.of(Number(this.#isClientClosing)));
   }

@@ -5,22 +5,23 @@ import { InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
 import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import type { CloseOptions } from '@synod/etcd-client';
 import { createClient, parseCloseOptions } from '@synod/etcd-client/internal/wire';
-import { type ClusterNode, parseUrls } from '@synod/node';
 import {
   applicationOptionNames,
   checkEffects,
+  type InternalNode,
+  isLoopback,
   limitCall,
   loadTls,
   parseSettings,
+  parseUrls,
   prepareApplicationNode,
   simulated,
   storeKind,
-  warn,
+  warnOfFailure,
   warnOfLowMemory,
   withAdvice,
 } from '@synod/node/internal';
 import { loadCode } from '@synod/node/internal/tasks';
-import { isLoopback } from '@synod/node/system';
 import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '../embed-types.js';
 import type { PortTls } from '../http/client-access.js';
 import { parseTokens } from '../http/token-option.js';
@@ -81,7 +82,7 @@ export async function openSharedStore(options: EmbedOptions, signal?: AbortSigna
 
 /** Refuses unknown options, and wrong values of settings. */
 function settingsOf(options: EmbedOptions) {
-  const others = [...applicationOptionNames, 'serve', 'client'];
+  const others = [...applicationOptionNames, 'monitoring', 'serve', 'client'];
   return parseSettings(options, 'store', { program: 'library', others });
 }
 
@@ -143,7 +144,8 @@ async function openStore(
   const endpoint = serve?.url ?? host.port?.publicUrl(node.urlsOf(id).peer);
   void host.publish(id, endpoint === undefined ? [] : [endpoint]);
   const failed = node.failed.catch((error: unknown) => Promise.reject(withAdvice(error, { id })));
-  failed.catch(({ message }: Error) => warn(`${id} has stopped: ${message}`));
+  failed.catch(() => undefined);
+  warnOfFailure(node);
   // With the alarm, the store watches the memory itself, and refuses writes before it runs out.
   if (!settings.memoryAlarm) warnOfLowMemory(node);
   const together = new ClosingTogether(node);
@@ -181,7 +183,7 @@ async function openStore(
   };
 }
 
-function operatorCalls(node: ClusterNode<unknown>, observer: StoreObserver) {
+function operatorCalls(node: InternalNode<unknown>, observer: StoreObserver) {
   return {
     transferLeadership: (to, limits) => node.members.transferLeadership(to, limits),
     status: (limits) => limitCall(node, 'status', limits, async () => observer.status()),

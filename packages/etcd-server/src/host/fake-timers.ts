@@ -7,7 +7,7 @@ import { scheduler as eventLoop } from 'node:timers/promises';
 import type { Clock, Defer } from '@synod/core';
 import { timerDelayMs } from '@synod/core/toolkit';
 import { type Platform, Scheduler } from '@synod/node';
-import { systemScheduler } from '@synod/node/system';
+import { systemScheduler } from '@synod/node/internal';
 
 /** Under fake timers, a turn of the event loop takes no time, so that no node pauses to pace its work. */
 let turnMs: number | undefined;

@@ -1,7 +1,7 @@
 import * as net from 'node:net';
 import { createMembership } from '@synod/core';
-import type { ClusterNode } from '@synod/node';
 import { backupBytes, readBackup, takeBackup } from '@synod/node/backup';
+import type { InternalNode } from '@synod/node/internal';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { encodePut } from '../../test/kv/support/encoders.js';
 import { backupRoute, type DownloadLimits, HttpServer, readErrorDocument } from '../http/internal.js';
@@ -14,24 +14,24 @@ afterEach(async () => {
 });
 
 /** Returns a store of some megabytes with a node that answers every read at once. */
-function bigStore(): { readonly machine: KvStateMachine; readonly store: ClusterNode<unknown> } {
+function bigStore(): { readonly machine: KvStateMachine; readonly store: InternalNode<unknown> } {
   const machine = new KvStateMachine();
   const value = new Uint8Array(500_000).fill(7);
   for (let at = 1; at <= 40; at++) machine.apply(at, encodePut({ key: `key-${at}`, value }));
   const applied = { index: 40, term: 3, membership: createMembership(['n1']) };
-  const node: Partial<ClusterNode<unknown>> = {
+  const node: Partial<InternalNode<unknown>> = {
     id: 'n1',
     cluster: 'test',
     engine: 'raft',
     machine,
     read: (query) => Promise.resolve(query()),
-    status: () => ({ applied }) as ReturnType<ClusterNode<unknown>['status']>,
+    status: () => ({ applied }) as ReturnType<InternalNode<unknown>['status']>,
   };
-  return { machine, store: node as ClusterNode<unknown> };
+  return { machine, store: node as InternalNode<unknown> };
 }
 
 async function serve(
-  store: ClusterNode<unknown>,
+  store: InternalNode<unknown>,
   limits?: DownloadLimits,
 ): Promise<{ readonly port: number; readonly url: string }> {
   const backup = async () => ({ body: backupBytes(await takeBackup(store)) });

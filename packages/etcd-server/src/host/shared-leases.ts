@@ -7,8 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Channel, decode, encodeFrame, prefixBytes } from '@synod/etcd-client/internal/wire';
-import type { ClusterNode } from '@synod/node';
-import { ownerOnly, processTable } from '@synod/node/internal';
+import { type InternalNode, ownerOnly, processTable } from '@synod/node/internal';
 import type { ProcessLeases } from './process-leases.js';
 
 /** An id has a fixed bit, the number of the process, and a counter. It is less than those of `process-leases.ts`. */
@@ -51,7 +50,7 @@ export class SharedLeases {
 }
 
 /** Revokes the leases of processes that have ended, while the node runs. What fails is tried again. */
-export function revokeOfEnded(directory: string, leases: ProcessLeases, node: ClusterNode<unknown>): void {
+export function revokeOfEnded(directory: string, leases: ProcessLeases, node: InternalNode<unknown>): void {
   const folder = join(directory, folderName);
   // Each file is read once, because a read wakes the application's thread several times.
   const identities = new Map<string, string>();

@@ -1,7 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '@synod/core';
-import { type ClusterNode, type NodeOptions, openNode, type StoreSettings } from '@synod/node';
-import { closePlatform, pickSettings, simulated, warn } from '@synod/node/internal';
+import type { StoreSettings } from '@synod/node';
+import {
+  closePlatform,
+  type InternalNode,
+  type InternalNodeOptions,
+  openInternalNode,
+  pickSettings,
+  simulated,
+  warn,
+} from '@synod/node/internal';
 import type { TransportLimits } from '@synod/transport-ws';
 import { EtcdServer, type OpenStore } from '../etcd-server.js';
 import { startingError } from '../http/rest-errors.js';
@@ -24,7 +32,7 @@ export interface StoreHostOptions {
 }
 
 /** Options of the node that the settings do not determine. Its transport needs {@link StoreHost.transportLimits}. */
-export type HostedNode = Omit<NodeOptions<KvResult>, 'id' | 'machine' | 'limits'>;
+export type HostedNode = Omit<InternalNodeOptions<KvResult>, 'id' | 'machine' | 'limits'>;
 
 /** Time between checks for the removal of this member, and between attempts to publish it, in milliseconds. */
 const checkMs = 250;
@@ -53,19 +61,19 @@ export class StoreHost {
   /**
    * Opens the node, and serves its store. If that fails, the platform is closed.
    *
-   * @throws The errors of `openNode`.
+   * @throws The errors of `openInternalNode`.
    */
   async open(options: HostedNode, signal?: AbortSignal): Promise<OpenStore> {
     const { id, settings: given, observer, names: initialMembers = [] } = this.#options;
     const { platform } = options;
-    let node: ClusterNode<KvResult> | undefined;
+    let node: InternalNode<KvResult> | undefined;
     try {
       const machine = new KvStateMachine();
       simulated<(machine: KvStateMachine) => void>('watchStore')?.(machine);
       const warnOfQuota = (message: string) => this.#warn('quotaTooLarge', message);
       const settings = { ...given, quotaBytes: fitQuota(given.quotaBytes, warnOfQuota) };
       const hooks = await observer?.hooksFor(machine, options);
-      const nodeOptions: NodeOptions<KvResult> = {
+      const nodeOptions: InternalNodeOptions<KvResult> = {
         ...pickSettings(settings, 'node'),
         ...options,
         ...hooks,
@@ -81,7 +89,7 @@ export class StoreHost {
           return hooks?.wrapEngine(engine, choice, start, parts) ?? engine;
         },
       };
-      node = await openNode(nodeOptions, { signal });
+      node = await openInternalNode(nodeOptions, { signal });
       const server = new EtcdServer({ node, machine, settings, initialMembers });
       if (node.ended.aborted) server.close();
       else node.ended.addEventListener('abort', () => server.close());

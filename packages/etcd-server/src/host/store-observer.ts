@@ -2,8 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { JobsDocument } from '@synod/etcd-client/internal/wire';
-import type { MemberRequest, NodeOptions } from '@synod/node';
-import { ownerOnly } from '@synod/node/internal';
+import { type InternalNodeOptions, type MemberRequest, ownerOnly } from '@synod/node/internal';
 import {
   type FormatOptions,
   type MembersDocument,
@@ -82,7 +81,7 @@ export class StoreObserver extends NodeObserver {
   /** Returns the hooks for a node that is about to be opened with `machine`. */
   async hooksFor(
     machine: KvStateMachine,
-    { platform, onEvent }: Pick<NodeOptions<unknown>, 'platform' | 'onEvent'>,
+    { platform, onEvent }: Pick<InternalNodeOptions<unknown>, 'platform' | 'onEvent'>,
   ) {
     this.#digest = () => machine.digest();
     const onSubmit = this.#options.traces ? this.traceWrite.bind(this) : undefined;

@@ -1,6 +1,6 @@
 /** What every node inside an application offers to operators, whatever its state machine. */
 import type { NodeId } from '@synod/core';
-import type { CallOptions, MemberOptions, MemberService } from '@synod/node';
+import type { CallOptions, MemberOptions, NodeMembers } from '@synod/node';
 import type {
   ExplainDocument,
   NodeStatusDocument,
@@ -118,4 +118,4 @@ export interface ApplicationNode {
  * The members of the cluster. The functions work on every node. They resolve to the updated member list when the change
  * is complete, and can be repeated safely.
  */
-export type Members = Pick<MemberService, 'list' | 'add' | 'promote' | 'remove' | 'replace'>;
+export type Members = Pick<NodeMembers, 'list' | 'add' | 'promote' | 'remove' | 'replace'>;

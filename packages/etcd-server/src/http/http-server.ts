@@ -8,8 +8,14 @@ import * as https from 'node:https';
 import type { Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { type AnonymousConnections, paceInput, requestBytesOf, runInOrder } from '@synod/node/internal';
-import { isLoopback, systemScheduler } from '@synod/node/system';
+import {
+  type AnonymousConnections,
+  isLoopback,
+  paceInput,
+  requestBytesOf,
+  runInOrder,
+  systemScheduler,
+} from '@synod/node/internal';
 import type { RecentTraffic } from '@synod/telemetry/internal';
 import { BufferBudget, tooManyResponses } from '../wire/buffer-budget.js';
 import type { ClientPortSecurity, PortTls } from './client-access.js';

@@ -1,6 +1,6 @@
 /** The HTTP routes that every node has. `@synod/telemetry` describes their JSON documents. */
 import { parseInteger } from '@synod/core/toolkit';
-import { type ClusterNode, parseMemberRequest } from '@synod/node';
+import { type InternalNode, parseMemberRequest } from '@synod/node/internal';
 import type { NodeObserver, RecordingRange, ResyncDocument } from '@synod/telemetry';
 import { metricsContentType } from '@synod/telemetry';
 import { type RecordingFile, readFiles } from '@synod/telemetry/internal';
@@ -126,7 +126,7 @@ function numberOf({ query }: HttpRequest, name: string): number | undefined {
 }
 
 /** Replaces the local state with a snapshot from the leader. */
-function resync(node: ClusterNode<unknown>): ResyncDocument {
+function resync(node: InternalNode<unknown>): ResyncDocument {
   const { id, engine } = node;
   if (engine === 'paxos') {
     const message = `${id} uses Multi-Paxos, which cannot request a snapshot: restart the node, or replace it with a new one`;

@@ -5,8 +5,7 @@
  */
 import { isSynodError, type LogIndex, type Member, type NodeId } from '@synod/core';
 import type { Decoded, Wire } from '@synod/etcd-client/internal/wire';
-import type { ClusterNode, MemberRequest } from '@synod/node';
-import { recoveriesOf } from '@synod/node/internal';
+import { type InternalNode, type MemberRequest, recoveriesOf } from '@synod/node/internal';
 import { etcdError } from '../errors.js';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 import { numericIdOf, transportAddressOf } from './member-addresses.js';
@@ -38,7 +37,7 @@ export class ClusterMembers {
   /** Returns the member id of a node. */
   readonly idOf = numericIdOf;
   readonly #kv: ReplicatedKv;
-  readonly #node: ClusterNode<unknown>;
+  readonly #node: InternalNode<unknown>;
   readonly #initial: readonly NamedMember[];
   readonly #isStrict: boolean;
   readonly #learnersMax: number;

@@ -6,7 +6,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isNodeId, type NodeId } from '@synod/core';
-import type { MemberRequest } from '@synod/node';
+import type { MemberRequest } from '@synod/node/internal';
 import { RestError, restErrorOf } from '../http/rest-errors.js';
 
 /** The file in a data directory that has the text of {@link MemberNames.toString}. */

@@ -4,7 +4,7 @@
  * for the leader whose fencing token directly follows its own: any leader in between may have renewed a lease.
  */
 import { ByteReader, ByteWriter } from '@synod/core';
-import type { ClusterNode } from '@synod/node';
+import type { InternalNode } from '@synod/node/internal';
 import type { LeaseCheckpoint } from '../kv/commands/control-command.js';
 
 const method = 'etcd.lease-handover';
@@ -15,11 +15,11 @@ const leasesMax = 10_000;
 export class LeaseHandover {
   /** Stops answering. */
   readonly close: () => void;
-  readonly #node: ClusterNode<unknown>;
+  readonly #node: InternalNode<unknown>;
   readonly #failoverMs: number;
   #offer: { readonly token: string; readonly untilMs: number; readonly times: Uint8Array } | undefined;
 
-  constructor(node: ClusterNode<unknown>, failoverMs: number) {
+  constructor(node: InternalNode<unknown>, failoverMs: number) {
     this.#node = node;
     this.#failoverMs = failoverMs;
     this.close = node.peers.handle(method, (token) =>

@@ -1,4 +1,4 @@
-import type { ClusterNode } from '@synod/node';
+import type { InternalNode } from '@synod/node/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { encodePut } from '../../test/kv/support/encoders.js';
 import { type KvResult, KvStateMachine } from '../kv/index.js';
@@ -17,7 +17,7 @@ it('ends a write that a snapshot contains long before its deadline, and keeps on
     stayAwake: () => {},
     repeat: (attempt: (timeoutMs: number) => Promise<unknown>) => attempt(5000),
     submit: async (command: Uint8Array) => submitted.push(command),
-  } as unknown as ClusterNode<KvResult>;
+  } as unknown as InternalNode<KvResult>;
   const leader = new KvStateMachine();
   const follower = new KvStateMachine();
   const apply = (machine: KvStateMachine, index: number) =>

@@ -15,8 +15,8 @@
  * node that has just started is the most likely to need a snapshot, so it catches up before it forwards a write.
  */
 import { isSynodError, type LogIndex, SynodError } from '@synod/core';
-import { ClosedError, type ClusterNode, OutcomeUnknownError, OverloadedError } from '@synod/node';
-import { firstNumberAfter } from '@synod/node/internal';
+import { ClosedError, OutcomeUnknownError, OverloadedError } from '@synod/node';
+import { firstNumberAfter, type InternalNode } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
 import {
   CommandRefusedError,
@@ -76,7 +76,7 @@ const anyAge = { stalenessMsMax: Number.POSITIVE_INFINITY };
 
 /** The replicated store, as seen from one node. */
 export class ReplicatedKv {
-  readonly node: ClusterNode<KvResult>;
+  readonly node: InternalNode<KvResult>;
   readonly machine: KvStateMachine;
   /** The initial corruption check, until it has passed. Reads and writes wait for it, and fail with it. */
   pendingCheck: Promise<void> | undefined;
@@ -93,7 +93,7 @@ export class ReplicatedKv {
   #hasRefusedOthers = false;
 
   /** @param timeoutMs - Default and maximum time limit of a request. */
-  constructor(node: ClusterNode<KvResult>, machine: KvStateMachine, timeoutMs: number) {
+  constructor(node: InternalNode<KvResult>, machine: KvStateMachine, timeoutMs: number) {
     this.node = node;
     this.machine = machine;
     this.#timeoutMs = timeoutMs;

@@ -2,7 +2,8 @@
 
 import { isSynodError, type Steps } from '@synod/core';
 import type { Call, Wire } from '@synod/etcd-client/internal/wire';
-import { type Scheduler, type StoreSettings, WorkQueue } from '@synod/node';
+import type { Scheduler, StoreSettings } from '@synod/node';
+import { WorkQueue } from '@synod/node/internal';
 import { finishSteps, nextStep } from '@synod/node/internal/tasks';
 import { AccessControl, type Rule } from '../auth/access-control.js';
 import { etcdError } from '../errors.js';

@@ -1,7 +1,7 @@
 /** The alarm for exhausted memory, on a node whose gauge the test controls. */
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { type MemoryGauge, memoryPlatform } from '@synod/node';
-import { parseSettings } from '@synod/node/internal';
+import { memoryPlatform } from '@synod/node';
+import { type MemoryGauge, parseSettings } from '@synod/node/internal';
 import { expect, onTestFinished, test } from 'vitest';
 import { StoreHost } from '../host/store-host.js';
 import { transact } from './kv-service.js';

@@ -2,7 +2,7 @@
  * Keeps the alarm `NOSPACE` active while the memory of this node is exhausted. Every node applies every write, so a
  * follower cannot protect itself by refusing only its own clients. The alarm is a log entry, so replicas stay identical.
  */
-import type { MemoryGauge } from '@synod/node';
+import type { MemoryGauge } from '@synod/node/internal';
 import type { Backend } from './backend.js';
 
 /**

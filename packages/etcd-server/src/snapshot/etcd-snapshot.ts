@@ -5,8 +5,8 @@ import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node
 import { DecodeError, type Steps, SynodError } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
 import { decode, encode } from '@synod/etcd-client/internal/wire';
+import { systemScheduler } from '@synod/node/internal';
 import { isStepFull } from '@synod/node/internal/tasks';
-import { systemScheduler } from '@synod/node/system';
 import {
   Accounts,
   accountChanges,

@@ -1,6 +1,6 @@
 /** Limits the total memory for buffered requests, or for buffered responses, when clients send or read slowly. */
 import { RpcError, status } from '@synod/etcd-client/internal/wire';
-import { systemScheduler } from '@synod/node/system';
+import { systemScheduler } from '@synod/node/internal';
 import { visitInSlices } from '../slices.js';
 
 /** A call that holds memory. */

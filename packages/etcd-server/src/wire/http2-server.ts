@@ -2,8 +2,7 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/internal/wire';
-import { memoryShare } from '@synod/node/internal';
-import { systemScheduler } from '@synod/node/system';
+import { memoryShare, systemScheduler } from '@synod/node/internal';
 import { visitInSlices } from '../slices.js';
 import { GrpcCall, refuse } from './grpc-call.js';
 import { errorCodes } from './http2-frames.js';

@@ -8,8 +8,7 @@ import { randomInt } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { DecodeError } from '@synod/core';
 import { ByteQueue } from '@synod/etcd-client/internal/wire';
-import { runWhileOpen, schedulerOf, spendCredit } from '@synod/node/internal';
-import { systemScheduler } from '@synod/node/system';
+import { runWhileOpen, schedulerOf, spendCredit, systemScheduler } from '@synod/node/internal';
 import { HeaderDecoder, type HeaderList, headerBytesMax } from './hpack.js';
 import {
   defaultWindowBytes,

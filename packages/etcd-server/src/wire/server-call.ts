@@ -14,8 +14,7 @@ import {
   status,
   type Unary,
 } from '@synod/etcd-client/internal/wire';
-import { type AnonymousConnections, anonymousScheduler } from '@synod/node/internal';
-import { systemScheduler } from '@synod/node/system';
+import { type AnonymousConnections, anonymousScheduler, systemScheduler } from '@synod/node/internal';
 import { inSlices } from '../slices.js';
 import { type BufferBudget, freeBytes, type Holder, tooManyResponses } from './buffer-budget.js';
 import { Pieces, stepWeight, weightOf } from './large-messages.js';

@@ -11,7 +11,7 @@ import {
   status,
   type Wire,
 } from '@synod/etcd-client/internal/wire';
-import { systemScheduler } from '@synod/node/system';
+import { systemScheduler } from '@synod/node/internal';
 import { visitInSlices } from '../slices.js';
 
 const serving = 1;

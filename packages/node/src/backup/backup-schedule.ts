@@ -8,9 +8,9 @@ import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeThrown } from '@synod/core/toolkit';
 import { ownerOnly, retryWhileInUse } from '@synod/storage-wal';
-import type { ClusterNode } from '../cluster-node.js';
 import type { BackupEvent, BackupSchedule } from '../contracts/platform.js';
 import { partialSuffix } from '../data-directory/new-file.js';
+import type { InternalNode } from '../internal-node.js';
 import { saveBackup } from './live-backup.js';
 
 /** Maximum time before a failed backup is repeated, in milliseconds. */
@@ -19,7 +19,7 @@ const timeInName = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)\.backup$/;
 
 /** Runs the schedule of a node until the node ends, and keeps `schedule` up to date. Never rejects. */
 export async function runBackups(
-  node: ClusterNode<unknown>,
+  node: InternalNode<unknown>,
   directory: string,
   schedule: BackupSchedule,
   emit: (event: BackupEvent) => void,

@@ -1,11 +1,12 @@
 /** Takes a backup of a running node. */
 import { SynodError } from '@synod/core';
-import { parseFunctions, parseKnown } from '@synod/core/toolkit';
+import { parseKnown } from '@synod/core/toolkit';
 import type { CallOptions } from '../calls/call-table.js';
 import { limitCall } from '../calls/limit-wait.js';
 import type { ClusterNode } from '../cluster-node.js';
 import type { CapturedState } from '../contracts/backup-hooks.js';
 import { checkAbsent } from '../data-directory/new-file.js';
+import { type InternalNode, internalsOf } from '../internal-node.js';
 import { typedSystemError } from '../tasks/system-errors.js';
 import { writeBackupFile } from './backup-file.js';
 import { type Backup, type BackupSummary, backupBytes } from './backup-format.js';
@@ -24,14 +25,15 @@ export async function saveBackup(
   options: CallOptions = {},
 ): Promise<BackupSummary> {
   parseKnown(options, 'options', ['timeoutMs', 'signal']);
+  const internal = internalsOf(node);
   const ended = new AbortController();
   const save = async () => {
     await checkAbsent(file);
-    const backup = await node.repeat((timeoutMs) => takeBackup(node, { ...options, timeoutMs }), options);
+    const backup = await internal.repeat((timeoutMs) => takeBackup(node, { ...options, timeoutMs }), options);
     return await writeBackupFile(file, backupBytes(backup), ended.signal);
   };
   try {
-    return await limitCall(parseFunctions(node, 'node', ['read']), 'the backup', options, save, 'unknown');
+    return await limitCall(internal, 'the backup', options, save, 'unknown');
   } catch (error) {
     ended.abort();
     throw typedSystemError(error, file, 'unknown');
@@ -46,7 +48,7 @@ export async function saveBackup(
  */
 export async function takeBackup(node: ClusterNode<unknown>, options: CallOptions = {}): Promise<Backup> {
   parseKnown(options, 'options', ['timeoutMs', 'signal']);
-  const { id, cluster, engine, machine } = parseFunctions(node, 'node', ['read']);
+  const { id, cluster, engine, machine } = internalsOf(node);
   const take = (): Backup => {
     const { applied } = node.status();
     if (applied === undefined) {
@@ -60,7 +62,7 @@ export async function takeBackup(node: ClusterNode<unknown>, options: CallOption
   return await node.read(take, options);
 }
 
-function capture(machine: ClusterNode<unknown>['machine']): CapturedState {
+function capture(machine: InternalNode<unknown>['machine']): CapturedState {
   if (machine.captureBackup !== undefined) return machine.captureBackup();
   const pieces = machine.snapshot();
   return {

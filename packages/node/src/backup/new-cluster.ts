@@ -158,6 +158,8 @@ function parseNewCluster(options: NewCluster) {
  * Stores the initial state of one founding member. Each founder must get the same state. A directory that already has a
  * log is not changed. `beginEpoch` is not called, because the founders' clocks differ: a machine that hands out numbers
  * must raise them with its first command.
+ *
+ * @internal
  */
 export async function seedNode(
   directory: string,

@@ -128,6 +128,8 @@ export class PeerCalls {
    * Like {@link PeerCalls.call}, but decodes the answer without copying it.
    *
    * @param decode - Must not keep a view of the bytes.
+   *
+   * @internal
    */
   callFor<Value>(
     decode: (answer: Uint8Array) => Value,

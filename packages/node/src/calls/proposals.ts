@@ -35,7 +35,7 @@ import type { Limits } from '../settings/limits.js';
 import { hasReserveFor } from '../storage-faults/reserve.js';
 import { type CallEnd, type CallOptions, CallTable } from './call-table.js';
 
-/** Options of {@link ClusterNode.submit}. */
+/** Options of {@link ClusterNode.submit} and {@link ClusterNode.propose}. */
 export interface SubmitOptions extends CallOptions {
   /**
    * Whether the command frees space, as a deletion does. Such commands are accepted even on a full disk, as long as
@@ -44,10 +44,7 @@ export interface SubmitOptions extends CallOptions {
   readonly freesSpace?: boolean | undefined;
 }
 
-/** Options of {@link ClusterNode.propose}. */
-export type ProposeOptions = SubmitOptions;
-
-/** Options of {@link ClusterNode.changeMembership}. */
+/** Options of {@link InternalNode.changeMembership}. */
 export interface ChangeOptions extends CallOptions {
   /**
    * Makes the change conditional: it is made only if the current membership was set by the log entry at this index.
@@ -133,7 +130,7 @@ export class Proposals<Result> {
     return { proposals: this.#count, proposalsFailed, proposalBatches: this.#batches };
   }
 
-  propose(command: Uint8Array, options: ProposeOptions): Promise<Applied<Result>> {
+  propose(command: Uint8Array, options: SubmitOptions): Promise<Applied<Result>> {
     return new Promise((resolve, reject) => {
       const refusal = this.#refusal(parseBytes(command, 'the command').length, options?.freesSpace === true);
       if (refusal !== undefined) {

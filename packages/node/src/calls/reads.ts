@@ -28,7 +28,7 @@ import { type CallOptions, CallTable, checkCall, endError } from './call-table.j
 /** Options of {@link ClusterNode.read}. */
 export interface ReadOptions extends CallOptions {
   /** Kind of read barrier. Default `index`. */
-  readonly mode?: ReadMode;
+  readonly mode?: ReadMode | undefined;
 }
 
 /** Options of {@link ClusterNode.readBounded}. */

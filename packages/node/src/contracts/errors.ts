@@ -207,7 +207,7 @@ export type IdentityOption = 'id' | 'founders' | 'cluster' | 'engine' | 'machine
 
 const identityRemedies: Readonly<Record<IdentityOption, string>> = {
   id: 'use the storage of this node: the storages of two nodes may have been swapped, or one was copied',
-  founders: 'use the recorded members, and change them with node.members',
+  founders: 'list the recorded members as the peers, and change them with node.members',
   cluster: 'use the recorded cluster name, or a storage that belongs to the other cluster',
   engine: 'use the recorded engine. A log can only be read by the engine that wrote it',
   'machine.settings':

@@ -43,19 +43,43 @@ export interface Platform {
   readonly scheduler: Scheduler;
   /** Source of the numbers that tell this start of the node from earlier ones. Must differ at each start. */
   readonly random: Random;
-  /** Absent if the transport reaches every node by its id alone, as in memory. */
+  /**
+   * Absent if the transport reaches every node by its id alone, as in memory.
+   *
+   * @internal
+   */
   readonly network?: PeerNetwork;
-  /** Absent if the node must not depend on the memory of the real process, as in a simulation. */
+  /**
+   * Absent if the node must not depend on the memory of the real process, as in a simulation.
+   *
+   * @internal
+   */
   readonly memory?: MemoryGauge;
-  /** Tells whether a process that had this storage before has ended. Absent if that cannot be known. */
+  /**
+   * Tells whether a process that had this storage before has ended. Absent if that cannot be known.
+   *
+   * @internal
+   */
   readonly processes?: Pick<typeof processTable, 'own' | 'hasEnded'>;
   /** The data directory. Absent if the node has no files. */
   readonly directory?: string;
-  /** Reloads certificates, and warns before they expire. Absent if the node has no sockets. */
+  /**
+   * Reloads certificates, and warns before they expire. Absent if the node has no sockets.
+   *
+   * @internal
+   */
   readonly certificates?: CertificatesInUse;
-  /** Writes backups at an interval. Absent if the node has no files. */
+  /**
+   * Writes backups at an interval. Absent if the node has no files.
+   *
+   * @internal
+   */
   readonly backups?: BackupSchedule;
-  /** Wraps the engine to observe it, as a simulation does to record all nodes. */
+  /**
+   * Wraps the engine to observe it, as a simulation does to record all nodes.
+   *
+   * @internal
+   */
   watchEngine?<Message extends EngineMessage>(
     engine: ConsensusEngine<Message>,
     codec: MessageCodec<Message>,
@@ -68,7 +92,7 @@ export interface Platform {
 export interface BackupSchedule {
   /** Time of the newest backup of this node and epoch, in milliseconds since 1970; absent if none is known. */
   newestMs?: number | undefined;
-  /** Writes backups of a `ClusterNode` until it ends. Resolves when the schedule runs. */
+  /** Writes backups of a `InternalNode` until it ends. Resolves when the schedule runs. */
   start(node: { readonly ended: AbortSignal }, directory: string): Promise<void>;
 }
 

@@ -2,7 +2,7 @@ import { createMembership, type Membership } from '@synod/core';
 import { ManualClock } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
 import { readAddress, writeAddress } from '../contracts/addresses.js';
-import type { NodeOptions } from '../node-options.js';
+import type { InternalNodeOptions } from '../node-options.js';
 import { AddressBook } from './address-book.js';
 
 const ws = (host: string) => ({ peer: `ws://${host}:8751` });
@@ -15,9 +15,9 @@ function logged(addresses: Readonly<Record<string, string>>): Membership {
   };
 }
 
-function bookOf(options: Partial<NodeOptions<unknown>>): AddressBook {
+function bookOf(options: Partial<InternalNodeOptions<unknown>>): AddressBook {
   return new AddressBook(
-    { platform: { clock: new ManualClock() }, ...options } as NodeOptions<unknown>,
+    { platform: { clock: new ManualClock() }, ...options } as InternalNodeOptions<unknown>,
     'raft',
   );
 }

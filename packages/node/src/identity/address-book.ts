@@ -18,7 +18,7 @@ import {
   writeAddress,
 } from '../contracts/addresses.js';
 import type { Platform } from '../contracts/platform.js';
-import type { NodeOptions } from '../node-options.js';
+import type { InternalNodeOptions } from '../node-options.js';
 
 interface KnownPeer {
   readonly id: NodeId;
@@ -63,7 +63,7 @@ export class AddressBook {
   #isClosed = false;
 
   constructor(
-    { id, addresses = {}, initialMembers, join, platform }: NodeOptions<unknown>,
+    { id, addresses = {}, initialMembers, join, platform }: InternalNodeOptions<unknown>,
     engine: EngineKind,
   ) {
     const { network } = platform;

@@ -9,7 +9,6 @@
  */
 import { isSynodError, majority, type NodeId, SynodError, votersOf } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
-import type { ClusterNode } from '../cluster-node.js';
 import type { MemberList, NodeDescription } from '../contracts/member-request.js';
 import type { AddressBook } from '../identity/address-book.js';
 import { epochsDiffer, recoveriesOf } from '../identity/epoch.js';
@@ -17,6 +16,7 @@ import type { Incarnations } from '../identity/incarnations.js';
 import type { PeerIdentities } from '../identity/peer-identities.js';
 import { listOf } from '../identity/stored-identity.js';
 import type { WantedVoters } from '../identity/wanted-voters.js';
+import type { InternalNode } from '../internal-node.js';
 import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import { describeFailedRequest } from '../status/waiting-report.js';
@@ -50,7 +50,7 @@ const firstSurveyMs = 1000;
 
 /** The search of one node. It does nothing if the node lists no others. */
 export class ClusterSearch {
-  readonly #node: ClusterNode<unknown>;
+  readonly #node: InternalNode<unknown>;
   readonly #deps: Dependencies;
   readonly #addresses: AddressBook;
   /** The listed nodes, except for this one. */
@@ -58,7 +58,7 @@ export class ClusterSearch {
   #isAsking = false;
   #isFounding = false;
 
-  constructor(node: ClusterNode<unknown>, deps: Dependencies, addresses: AddressBook) {
+  constructor(node: InternalNode<unknown>, deps: Dependencies, addresses: AddressBook) {
     this.#node = node;
     this.#deps = deps;
     this.#addresses = addresses;

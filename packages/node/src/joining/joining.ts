@@ -8,14 +8,14 @@
 import { type EngineKind, InvalidArgumentError, isSynodError, type NodeId, SynodError } from '@synod/core';
 import { describeThrown, parseArray, parseChoice, parseNodeId } from '@synod/core/toolkit';
 import { stoppedCodes } from '../calls/peer-calls.js';
-import type { ClusterNode } from '../cluster-node.js';
 import type { JoinRequest, MemberList, RequestSender } from '../contracts/member-request.js';
 import type { AddressBook } from '../identity/address-book.js';
 import { epochRefusal } from '../identity/epoch.js';
-import type { NodeOptions } from '../node-options.js';
+import type { InternalNode } from '../internal-node.js';
+import type { InternalNodeOptions } from '../node-options.js';
 import { sleep } from '../tasks/sleep.js';
 
-type JoinOptions = Pick<NodeOptions<unknown>, 'id' | 'join' | 'joinNeedsAdd' | 'platform'>;
+type JoinOptions = Pick<InternalNodeOptions<unknown>, 'id' | 'join' | 'joinNeedsAdd' | 'platform'>;
 
 /** Time for which a node tries to reach the member, in milliseconds. */
 const joinMs = 15_000;
@@ -38,7 +38,7 @@ export async function joinCluster(
   engine: EngineKind,
   addresses: AddressBook,
   signal?: AbortSignal,
-  running?: ClusterNode<unknown>,
+  running?: InternalNode<unknown>,
 ): Promise<MemberList> {
   const { id, join = '', joinNeedsAdd, platform } = options;
   const { network, clock } = platform;
@@ -78,7 +78,7 @@ function requestOf(
   { id, platform }: JoinOptions,
   engine: EngineKind,
   addresses: AddressBook,
-  running?: ClusterNode<unknown>,
+  running?: InternalNode<unknown>,
 ) {
   const { own: incarnation, identity } = platform.storage.incarnations;
   return {
@@ -127,7 +127,7 @@ export async function checkSameCluster(
  *
  * @throws the node's error when it ends first.
  */
-export async function recordOwnAddress(node: ClusterNode<unknown>, addresses: AddressBook): Promise<void> {
+export async function recordOwnAddress(node: InternalNode<unknown>, addresses: AddressBook): Promise<void> {
   const { id, members, platform, ended } = node;
   const record = async () => {
     const listed = await members.execute({ type: 'list' }, addMs);
@@ -153,7 +153,7 @@ export async function recordOwnAddress(node: ClusterNode<unknown>, addresses: Ad
  * @param needsAdd - Whether only members are accepted.
  */
 export async function answerJoin(
-  node: ClusterNode<unknown>,
+  node: InternalNode<unknown>,
   request: Extract<JoinRequest, { type: 'join' | 'start' }>,
   needsAdd: boolean,
 ): Promise<MemberList> {
@@ -186,7 +186,7 @@ export async function answerJoin(
  *
  * @returns The members as that node knows them.
  */
-export function checkSender(node: ClusterNode<unknown>, sender: RequestSender): MemberList {
+export function checkSender(node: InternalNode<unknown>, sender: RequestSender): MemberList {
   const { members, platform } = node;
   const known = members.known();
   const { id, cluster, engine, incarnation, founders = known.founders } = sender;

@@ -20,7 +20,6 @@ import {
   type Transport,
 } from '@synod/core';
 import { describeThrown, parseNodeId } from '@synod/core/toolkit';
-import type { ClusterNode } from '../cluster-node.js';
 import { parseUrls } from '../contracts/addresses.js';
 import { NotLeaderError } from '../contracts/errors.js';
 import type { EventStream } from '../contracts/events.js';
@@ -30,8 +29,9 @@ import { epochRefusal, recoveriesOf } from '../identity/epoch.js';
 import type { Incarnations } from '../identity/incarnations.js';
 import type { PeerAddresses } from '../identity/peer-addresses.js';
 import { listOf } from '../identity/stored-identity.js';
+import type { InternalNode } from '../internal-node.js';
 import type { LocalCalls } from '../loop/local-calls.js';
-import type { NodeOptions } from '../node-options.js';
+import type { InternalNodeOptions } from '../node-options.js';
 import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import { describeRemoval, type PeerProblems } from '../status/waiting-report.js';
@@ -50,7 +50,7 @@ interface Dependencies {
   readonly calls: LocalCalls;
   readonly peerAddresses: PeerAddresses;
   readonly problems: PeerProblems;
-  readonly join: NodeOptions<unknown>['join'];
+  readonly join: InternalNodeOptions<unknown>['join'];
 }
 
 /** Time between two probes to a member that does not answer, in milliseconds. A founder waits for three of them. */
@@ -60,7 +60,7 @@ const answeredMs = 1000;
 
 /** The probes that one node sends and answers. */
 export class Probes {
-  readonly #node: ClusterNode<unknown>;
+  readonly #node: InternalNode<unknown>;
   readonly #deps: Dependencies;
   readonly #addresses: AddressBook;
   /** Each member and address to which a probe is on its way, or whose next probe is not due yet. */
@@ -68,7 +68,7 @@ export class Probes {
   #isAskingJoin = false;
 
   /** Sends probes until the node ends. */
-  constructor(node: ClusterNode<unknown>, deps: Dependencies, addresses: AddressBook) {
+  constructor(node: InternalNode<unknown>, deps: Dependencies, addresses: AddressBook) {
     this.#node = node;
     this.#deps = deps;
     this.#addresses = addresses;

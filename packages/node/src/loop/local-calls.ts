@@ -1,10 +1,10 @@
-/** Accepts or refuses the calls to this node, and queues them for the next turn. `ClusterNode` documents them. */
+/** Accepts or refuses the calls to this node, and queues them for the next turn. `InternalNode` documents them. */
 
 import { InvalidArgumentError, type Membership, type NodeId, type SynodError } from '@synod/core';
 import { describeValue } from '@synod/core/toolkit';
 import { type CallOptions, checkCall } from '../calls/call-table.js';
 import type { LeaderWaits } from '../calls/leader-waits.js';
-import type { Applied, ChangeOptions, Proposals, ProposeOptions } from '../calls/proposals.js';
+import type { Applied, ChangeOptions, Proposals, SubmitOptions } from '../calls/proposals.js';
 import type { BoundedAnswer, BoundedReadOptions, ReadOptions, Reads } from '../calls/reads.js';
 import { NotAdmittedError } from '../contracts/errors.js';
 import type { Incarnations } from '../identity/incarnations.js';
@@ -36,7 +36,7 @@ export class LocalCalls<Result = unknown> {
     this.#deps = deps;
   }
 
-  propose(command: Uint8Array, options: ProposeOptions): Promise<Applied<Result>> {
+  propose(command: Uint8Array, options: SubmitOptions): Promise<Applied<Result>> {
     const { taker, driver, proposals } = this.#deps;
     const refusal = this.refusal() ?? taker.refusal(options?.freesSpace === true);
     if (refusal !== undefined) return Promise.reject(refusal);

@@ -235,7 +235,7 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
 
   // Inputs from the clock.
 
-  /** Implements `ClusterNode.every`. */
+  /** Implements `InternalNode.every`. */
   every(intervalMs: number, task: () => void): () => void {
     const ticks = Math.max(1, Math.round(intervalMs / this.#tickMs));
     const periodic = { ticks, run: guarded(`a periodic task of ${this.id}`, task) };
@@ -243,7 +243,7 @@ export class NodeLoop<Result = unknown> implements TransportHandler {
     return () => void this.#periodic.delete(periodic);
   }
 
-  /** Implements `ClusterNode.stayAwake`. */
+  /** Implements `InternalNode.stayAwake`. */
   stayAwake(): void {
     this.#awakeUntil = this.#ticks + 2 * this.idleTicks;
     this.#ticker.wake();

@@ -25,7 +25,7 @@ import {
   nodeIdentityOf,
   ticksToWait,
 } from '../identity/stored-identity.js';
-import { idleTicksOf, type NodeOptions, type TimedSettings } from '../node-options.js';
+import { type InternalNodeOptions, idleTicksOf, type TimedSettings } from '../node-options.js';
 import type { EngineChoice } from '../settings/engines.js';
 import { checkRecoveredEntries, engineLimits, type Limits, resolveLimits } from '../settings/limits.js';
 import type { SnapshotInterval } from '../snapshots/snapshot-taker.js';
@@ -70,7 +70,7 @@ export interface RecoveredNode<Result> {
  * InvalidArgumentError when the limits do not fit together.
  */
 export function recoverNode<Result>(
-  options: NodeOptions<Result>,
+  options: InternalNodeOptions<Result>,
   settings: TimedSettings,
   founders: readonly NodeId[],
   peers: PeerCalls,
@@ -139,7 +139,7 @@ export function recoverNode<Result>(
 }
 
 /** Returns whether only the listed nodes can tell if this node founds a cluster or joins one. */
-function mustFindCluster({ id, wantedVoters, join, platform }: NodeOptions<unknown>): boolean {
+function mustFindCluster({ id, wantedVoters, join, platform }: InternalNodeOptions<unknown>): boolean {
   if (wantedVoters === undefined || join !== undefined || platform.storage.incarnations.admitted)
     return false;
   if (wantedVoters.includes(id)) return wantedVoters.length > 1;

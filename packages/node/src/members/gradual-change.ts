@@ -37,7 +37,7 @@ const retryMs = 50;
  * @param ifMembershipIndex - Index of the membership on which the target is based.
  * @returns Index of the entry that contains the target membership. If that membership is already in effect, nothing is
  * changed.
- * @throws the errors of `ClusterNode.changeMembership`, or {@link TimedOutError} with what the change waits for. Their
+ * @throws the errors of `InternalNode.changeMembership`, or {@link TimedOutError} with what the change waits for. Their
  * `effect` describes only the last step: learners that were added remain members. To continue, call this function again
  * with the same target on the current leader.
  * @remarks No other caller may change the members at the same time. If this happens, the change stops with the code

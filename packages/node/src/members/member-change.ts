@@ -50,7 +50,7 @@ const retryMs = 100;
  *
  * @returns `undefined` when the change is complete. If the time limit expires between two steps, returns a description
  * of what the change waits for. To continue, plan and make the same change again.
- * @throws NotReadyError when too few of the new voters are connected, and the errors of `ClusterNode.changeMembership`.
+ * @throws NotReadyError when too few of the new voters are connected, and the errors of `InternalNode.changeMembership`.
  */
 export async function changeMembers(
   plan: MemberPlan,

@@ -2,7 +2,7 @@ import { StorageFullError } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { memoryPlatform } from '../contracts/platform.js';
-import { openNode } from '../open-node.js';
+import { openInternalNode } from '../open-node.js';
 
 it('promotes a learner although one voter has no disk space to record it', async () => {
   const founders = ['n1', 'n2', 'n3'];
@@ -10,7 +10,12 @@ it('promotes a learner although one voter has no disk space to record it', async
   const open = async (id: string) => {
     const storage = new MemoryNodeStorage(id.slice(1).repeat(32));
     const machine = { apply() {}, snapshot: () => [], restore: () => ({ write() {}, finish() {} }) };
-    const node = await openNode({ id, founders, machine, platform: memoryPlatform(id, network, storage) });
+    const node = await openInternalNode({
+      id,
+      founders,
+      machine,
+      platform: memoryPlatform(id, network, storage),
+    });
     onTestFinished(() => node.stop());
     return { node, storage };
   };

@@ -40,6 +40,7 @@ import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import { changeMembers } from './member-change.js';
 import { type MemberPlan, planMember, planRemoval, planVoters } from './member-plan.js';
+import type { MemberOptions, NodeMembers } from './node-members.js';
 
 interface Dependencies {
   readonly id: NodeId;
@@ -54,17 +55,6 @@ interface Dependencies {
   readonly calls: LocalCalls;
 }
 
-/** Options of a change of members. */
-export interface MemberOptions {
-  /**
-   * Time limit in milliseconds. Default 30 000. A new node may need more time to receive a large state. After an error,
-   * make the same call again to continue.
-   */
-  readonly timeoutMs?: number;
-  /** Ends the wait. Steps of the change that have begun may still complete. */
-  readonly signal?: AbortSignal;
-}
-
 const methods = { request: 'members', urls: 'members.urls', record: 'members.record' } as const;
 const defaultTimeoutMs = 30_000;
 /** Time limit of one attempt within a call that continues until the change is complete, in milliseconds. */
@@ -74,16 +64,12 @@ const answerMs = 500;
 /** Time between two attempts, in milliseconds. */
 const pauseMs = 50;
 
-/**
- * The members of the cluster. The methods work on every node. Except for `execute`, they resolve when the change is
- * complete: the requested state then holds, and the result shows it. Repeating a call changes nothing more.
- */
-export class MemberService {
+/** Implements {@link NodeMembers}, and adds single requests for Synod's own packages. */
+export class MemberService implements NodeMembers {
   readonly #deps: Dependencies;
   readonly #addresses: AddressBook;
   readonly #retries: Retries;
 
-  /** @internal */
   constructor(deps: Dependencies, addresses: AddressBook, retries: Retries) {
     this.#deps = deps;
     this.#addresses = addresses;
@@ -110,49 +96,27 @@ export class MemberService {
     });
   }
 
-  /** Returns the members, as the leader knows them. If a change is being committed, it waits for its end. */
   async list(options?: MemberOptions): Promise<readonly ClusterMember[]> {
     return (await this.#complete({ type: 'list' }, options)).members;
   }
 
-  /**
-   * Adds a node as a learner, or changes the address of a member. Not needed for nodes that are opened with `join`.
-   *
-   * @param address - Address at which the other nodes reach it, such as `ws://10.0.0.4:7000`.
-   */
   async add(id: NodeId, address?: string, options?: MemberOptions): Promise<readonly ClusterMember[]> {
     const urls = address === undefined ? {} : { peer: address };
     return (await this.#complete({ type: 'set', id, urls }, options)).members;
   }
 
-  /** Promotes a learner to voter as soon as it has caught up. */
   async promote(id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]> {
     return (await this.#complete({ type: 'set', id, role: 'voter' }, options)).members;
   }
 
-  /**
-   * Removes a node, unless it was removed before. The node need not be running. If it is running, close it after the
-   * removal.
-   */
   async remove(id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]> {
     return (await this.#complete({ type: 'remove', id }, options)).members;
   }
 
-  /**
-   * Replaces a lost node with a new one. The new node takes over the old node's role after catching up.
-   *
-   * @param lost - The node to remove.
-   * @param id - The new node, opened with `join`.
-   */
   async replace(lost: NodeId, id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]> {
     return (await this.#complete({ type: 'set', id, replaces: parseNodeId(lost, 'lost') }, options)).members;
   }
 
-  /**
-   * Transfers the leadership, and returns the new leader.
-   *
-   * @param to - The new leader. Default: the most suitable voter.
-   */
   async transferLeadership(to?: NodeId, options?: MemberOptions): Promise<NodeId> {
     const from = to === undefined ? (await this.#complete({ type: 'list' }, options)).leader : undefined;
     return (await this.#complete({ type: 'transfer', to, from }, options)).leader ?? this.#deps.id;
@@ -205,7 +169,6 @@ export class MemberService {
    *
    * @param membershipIndex - Log index of the membership on which the decision is based.
    * @returns What the change waits for; `undefined` when it is complete.
-   * @internal
    */
   async setVoters(voters: readonly NodeId[], membershipIndex: LogIndex): Promise<string | undefined> {
     const { clock, driver } = this.#deps;

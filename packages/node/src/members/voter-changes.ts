@@ -20,7 +20,7 @@ import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import { decode, encode, type MemberService } from './member-service.js';
 
-/** What is used of the `ClusterNode`. */
+/** What is used of the `InternalNode`. */
 interface Node {
   readonly id: NodeId;
   readonly peers: PeerCalls;

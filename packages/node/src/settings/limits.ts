@@ -22,51 +22,51 @@ export interface NodeLimits {
    * engine gets the same limit, so set it only here. Default 2 MiB, or less if transport, storage or `pendingBytesMax`
    * require it.
    */
-  readonly commandBytesMax?: number;
+  readonly commandBytesMax?: number | undefined;
   /** Maximum number of pending proposals. Default 16 384. */
-  readonly pendingProposalsMax?: number;
+  readonly pendingProposalsMax?: number | undefined;
   /**
    * Maximum total size of pending proposals in bytes. Each proposal counts as the size of its command plus 32 bytes.
    * Must allow at least one command of the maximum size. Default 64 MiB, or more if one command requires it.
    */
-  readonly pendingBytesMax?: number;
+  readonly pendingBytesMax?: number | undefined;
   /** Maximum number of pending reads. Default 65 536. */
-  readonly pendingReadsMax?: number;
+  readonly pendingReadsMax?: number | undefined;
   /** Timeout of calls that do not set one, in milliseconds. Default 5000. */
-  readonly callTimeoutMs?: number;
+  readonly callTimeoutMs?: number | undefined;
   /**
    * Maximum number of saves in flight. At this limit, the node stops executing the engine's effects until a save
    * completes. Default 16.
    */
-  readonly savesInFlightMax?: number;
+  readonly savesInFlightMax?: number | undefined;
   /**
    * Maximum number of payload bytes that are accepted from peers while the node is waiting for a slow or full disk.
    * Further payloads are dropped. Default 64 MiB.
    */
-  readonly stalledBytesMax?: number;
+  readonly stalledBytesMax?: number | undefined;
   /**
    * Once the pending messages to a peer reach this size in bytes, they are sent without waiting for more. Default 1
    * MiB.
    */
-  readonly payloadBytesGoal?: number;
+  readonly payloadBytesGoal?: number | undefined;
   /** Maximum number of entries to apply before yielding to the event loop. Default 1000. */
-  readonly applyEntriesMax?: number;
+  readonly applyEntriesMax?: number | undefined;
   /**
    * Size of the chunks in which a snapshot is sent to a peer, in bytes: 1 to 2 MiB. Default 256 KiB, or less if the
    * transport requires it.
    */
-  readonly snapshotChunkBytes?: number;
+  readonly snapshotChunkBytes?: number | undefined;
   /** Maximum number of unacknowledged chunks in flight to a peer. Default 4. */
-  readonly snapshotWindowChunks?: number;
+  readonly snapshotWindowChunks?: number | undefined;
   /**
    * Number of ticks without progress after which the sender asks whether chunks were lost. After ten times this number the transfer is
    * abandoned. Default 20.
    */
-  readonly snapshotRetryTicks?: number;
+  readonly snapshotRetryTicks?: number | undefined;
 }
 
 /** Limits with the defaults filled in. */
-export type Limits = Required<NodeLimits>;
+export type Limits = Readonly<Record<keyof NodeLimits, number>>;
 
 /** Limits of transport and storage. */
 export interface ExternalLimits {

@@ -9,7 +9,7 @@ import {
   parseString,
 } from '@synod/core/toolkit';
 
-/** How a node was started: by `open` or `embed`, by `synod node`, or by `synod etcd`. */
+/** How a node was started: by `open`, `embed` or `openSystemNode`, by `synod node`, or by `synod etcd`. */
 export type Program = 'library' | 'node' | 'etcd';
 
 /** The settings from which the defaults of others are derived. */

@@ -35,7 +35,7 @@ export interface NodeStatus {
    * copying the state inside the query function of a read. Absent while a snapshot is being restored.
    */
   readonly applied: SnapshotMeta | undefined;
-  /** Whether the state was found to differ from that of the other nodes; see {@link ClusterNode.divergence}. */
+  /** Whether the state was found to differ from that of the other nodes. Calls are then refused until it is repaired. */
   readonly diverged: boolean;
   /** The damage because of which the node does not vote until a leader has repaired its log, if any. */
   readonly damage: string | undefined;
@@ -65,7 +65,7 @@ export interface NodeStatus {
 
 /** Counters of a node since it was opened. They only increase. */
 export interface NodeCounters {
-  /** Accepted calls of `propose` and `changeMembership`. */
+  /** Accepted proposals of commands and of member changes. */
   readonly proposals: number;
   /**
    * Proposals that were refused because of a limit or a full disk, or that were accepted and then ended with an error.

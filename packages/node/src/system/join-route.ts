@@ -17,12 +17,13 @@ import { type Fields, isMemberList, type JoinRequest, type MemberList } from '..
 export interface PeerCredentials {
   /**
    * Secret that all nodes of the cluster know, with at least 16 characters. If a list is given, the first token is used
-   * and all are accepted, so that the token can be changed one node after the other.
+   * and all are accepted, so that the token can be changed one node after the other. Default: none, which is refused
+   * if other machines can reach the node, unless it has `tls` or `insecureAllowAnyPeer`.
    */
   readonly token?: string | readonly string[] | undefined;
   /**
    * Certificates for encrypted connections; the addresses then begin with `wss://`. `key`, `cert` and `ca` are PEM, or
-   * paths of PEM files, which are read again when they change.
+   * paths of PEM files, which are read again when they change. Default: no encryption.
    */
   readonly tls?: TransportTls | undefined;
 }

@@ -3,8 +3,9 @@
  */
 import type { NodeId } from '@synod/core';
 import { emitWarning, parseObject, parseString } from '@synod/core/toolkit';
-import type { ClusterNode } from '../cluster-node.js';
 import type { NodeEvent } from '../contracts/events.js';
+import type { InternalNode } from '../internal-node.js';
+import { withAdvice } from './advice.js';
 
 /** Time before a problem of the same type is reported again, in milliseconds. */
 const againMs = 60_000;
@@ -29,7 +30,7 @@ export function eventWarnings(id: NodeId): (event: NodeEvent) => void {
 }
 
 /** Emits a warning each minute while the process is short of memory, until the node ends. */
-export function warnOfLowMemory(node: ClusterNode<unknown>): void {
+export function warnOfLowMemory(node: InternalNode<unknown>): void {
   let quietUntilMs = 0;
   const check = (): void => {
     const message = performance.now() < quietUntilMs ? undefined : node.platform.memory?.shortage()?.message;
@@ -39,6 +40,11 @@ export function warnOfLowMemory(node: ClusterNode<unknown>): void {
   };
   parseObject(node, 'node').every(1000, check);
   check();
+}
+
+/** Emits a warning with advice when the node fails. */
+export function warnOfFailure({ id, failed }: InternalNode<unknown>): void {
+  failed.catch((error: Error) => warn(`${id} has stopped: ${withAdvice(error, { id }).message}`));
 }
 
 function problemOf(id: NodeId, event: NodeEvent['event']): string | undefined {

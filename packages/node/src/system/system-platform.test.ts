@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { type NodeOptions, openNode } from '../index.js';
-import { describeCluster, openSystemPlatform, type SystemPlatformOptions } from '../system.js';
+import { describeCluster, type InternalNodeOptions, openInternalNode } from '../internal.js';
+import { openSystemPlatform, type SystemPlatformOptions } from '../system.js';
 
 const root = await temporaryDirectory('node');
 afterAll(cleanUp);
@@ -20,14 +20,14 @@ function platformOf(id: string, options: Partial<SystemPlatformOptions>) {
 async function start(
   id: string,
   security: Partial<SystemPlatformOptions>,
-  options?: Partial<NodeOptions<void>>,
+  options?: Partial<InternalNodeOptions<void>>,
 ) {
   const machine = {
     apply: () => {},
     snapshot: () => [],
     restore: () => ({ write: () => {}, finish: () => {} }),
   };
-  const node = await openNode({ id, machine, platform: await platformOf(id, security), ...options });
+  const node = await openInternalNode({ id, machine, platform: await platformOf(id, security), ...options });
   onTestFinished(() => node.stop());
   await node.ready();
   return { node, address: node.urlsOf(id).peer ?? '' };

@@ -17,7 +17,6 @@ import {
 } from '@synod/transport-ws';
 import type { CallOptions } from '../calls/call-table.js';
 import { CertificatesInUse, loadTls } from '../certificates/certificates-in-use.js';
-import type { ClusterNode } from '../cluster-node.js';
 import { parseAddress } from '../contracts/addresses.js';
 import type {
   BackupEvent,
@@ -28,6 +27,7 @@ import type {
 } from '../contracts/platform.js';
 import { claimDirectory } from '../data-directory/machine-kind.js';
 import { readMemberFile, writeMemberFile } from '../data-directory/member-file.js';
+import type { InternalNode } from '../internal-node.js';
 import {
   endPacing,
   paceInput,
@@ -46,8 +46,8 @@ import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
 export interface SystemPlatformOptions extends PeerCredentials {
   /** Id of this node. */
   readonly id: NodeId;
-  /** Name of the cluster. Nodes of other clusters are refused. */
-  readonly cluster: string;
+  /** Name of the cluster. Nodes of other clusters are refused. Default `synod`. */
+  readonly cluster?: string | undefined;
   /** Directory for the data of this node. It is created if it does not exist. */
   readonly directory: string;
   /** Kind of the state machine, such as `orders`. A directory with the log of another kind is refused. Default: no check. */
@@ -75,11 +75,19 @@ export interface SystemPlatform extends Platform {
   readonly storage: WalStorage;
   /** The connections to the other nodes. */
   readonly transport: WebSocketTransport;
-  /** Addresses and joining. */
+  /**
+   * Addresses and joining.
+   *
+   * @internal
+   */
   readonly network: PeerNetwork;
   /** Whether other machines can reach this node without credentials, as `insecureAllowAnyPeer` allows. */
   readonly isUnprotected: boolean;
-  /** Returns the address at which the transport expects a peer. */
+  /**
+   * Returns the address at which the transport expects a peer.
+   *
+   * @internal
+   */
   addressOf(peer: NodeId): string | undefined;
 }
 
@@ -115,6 +123,8 @@ export class UnusableDirectoryError extends SynodError {
  * until the leader reconnects to it.
  */
 const reconnectMsMax = 500;
+/** Name of a cluster whose options have none. */
+export const defaultCluster = 'synod';
 /** Three intervals of the probes. */
 const probedWithinMs = 600;
 const optionNames: readonly (keyof SystemPlatformOptions)[] = [
@@ -143,7 +153,7 @@ export async function openSystemPlatform(
   callLimits?: CallOptions,
 ): Promise<SystemPlatform> {
   parseKnown(options, 'options', optionNames);
-  const { id, cluster, listen, token, limits, heartbeatMs } = options;
+  const { id, cluster = defaultCluster, listen, token, limits, heartbeatMs } = options;
   // Events are kept until the node listens, because the storage reports what it found while it recovered.
   const early: PlatformEvent[] = [];
   let listener = (event: PlatformEvent): void => void early.push(event);
@@ -247,7 +257,7 @@ function parseDirectory(directory: string): string {
 /** Returns a schedule whose code is loaded when it starts. */
 function backupSchedule(emit: (event: BackupEvent) => void): BackupSchedule {
   const schedule: BackupSchedule = {
-    async start(node: ClusterNode<unknown>, directory) {
+    async start(node: InternalNode<unknown>, directory) {
       const { runBackups } = await loadCode(
         'backupDirectory',
         () => import('../backup/backup-schedule.js'),

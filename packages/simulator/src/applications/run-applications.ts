@@ -1,7 +1,7 @@
 /** Runs one simulation of applications: faults under load, then recovery, then a shutdown of every process. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type EngineKind, InvalidArgumentError, Random } from '@synod/core';
-import { loadEngine } from '@synod/node';
+import { loadEngine } from '@synod/node/internal';
 import { ClusterRecorder } from '@synod/testing/simulation';
 import { explainRun, reductionOf } from '../failed-run.js';
 import { describeError, type LogListener, type ScriptReport, World } from '../world.js';

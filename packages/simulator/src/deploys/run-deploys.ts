@@ -1,7 +1,7 @@
 /** Runs one simulation of real nodes whose lists of peers are changed node by node, under load and faults. */
 import { type EngineMessage, Random, type StateMachine } from '@synod/core';
 import { parseKnown, parseObject } from '@synod/core/toolkit';
-import { loadEngine } from '@synod/node';
+import { loadEngine } from '@synod/node/internal';
 import type { RuntimeRunOptions } from '../run-runtime.js';
 import { RuntimeCluster } from '../runtime-cluster.js';
 import { historyTooLong, type RuntimeClient, type RuntimeSubject } from '../runtime-subject.js';

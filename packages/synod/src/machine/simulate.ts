@@ -1,7 +1,8 @@
 /** Runs a machine on the real consensus engine in virtual time, under faults. */
 import { type EngineKind, InvalidArgumentError, type Random, SynodError } from '@synod/core';
 import { describeThrown, describeValue, parseArray, parseFunction, parseKnown } from '@synod/core/toolkit';
-import { type ClusterNode, loadEngine } from '@synod/node';
+import type { ClusterNode } from '@synod/node';
+import { internalsOf, loadEngine } from '@synod/node/internal';
 import type { NodeWorkload } from '@synod/simulator';
 import { Proposer } from '../node/proposer.js';
 import { decode, encode } from '../state/codec.js';
@@ -193,7 +194,7 @@ class SimulatedMachine extends ReplicatedMachine {
 
   async propose(node: ClusterNode<boolean>, { atMs, ...command }: Request) {
     this.#atMs = atMs;
-    this.#proposer ??= new Proposer(node, { ...this.#parts, stamp: () => stampAt(this.#atMs) });
+    this.#proposer ??= new Proposer(internalsOf(node), { ...this.#parts, stamp: () => stampAt(this.#atMs) });
     const { index, outcome } = await this.#proposer.submit({ type: 'direct', command }, false);
     const error = outcome !== undefined && 'code' in outcome ? errorOf(command.name, outcome) : undefined;
     if (error !== undefined && isMistake(error)) this.mistake ??= error;

@@ -8,7 +8,8 @@
  */
 import { AsyncResource } from 'node:async_hooks';
 import { describeThrown, onAbort } from '@synod/core/toolkit';
-import type { ClusterNode, Platform } from '@synod/node';
+import type { Platform } from '@synod/node';
+import type { InternalNode } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
 import type { Stamp } from '../machine/requests.js';
 import type { LeaderTask } from './node.js';
@@ -54,7 +55,7 @@ export class LeaderTasks {
   #hasView = false;
   #token: Promise<number> | undefined;
 
-  constructor(parts: LeaderParts, node: ClusterNode<unknown>) {
+  constructor(parts: LeaderParts, node: InternalNode<unknown>) {
     this.#platform = node.platform;
     this.#parts = parts;
     this.#startTime();

@@ -6,16 +6,21 @@ import { parseCloseOptions } from '@synod/etcd-client/internal/wire';
 import type { ApplicationNode, Members, MonitoringOptions } from '@synod/etcd-server/http';
 import {
   ClosedError,
-  type ClusterNode,
   IncarnationLostError,
   type CallOptions as Limits,
   type MemberOptions,
   type NodeEvent,
-  type NodeOptions,
   NotLeaderError,
-  openNode,
 } from '@synod/node';
-import { closePlatform, limitCall, warn, withAdvice } from '@synod/node/internal';
+import {
+  closePlatform,
+  type InternalNode,
+  type InternalNodeOptions,
+  limitCall,
+  openInternalNode,
+  warn,
+  withAdvice,
+} from '@synod/node/internal';
 import { loadCode } from '@synod/node/internal/tasks';
 import type { CallOptions, Calls, Machine } from '../machine/machine.js';
 import { MachineState } from '../machine/machine-state.js';
@@ -34,7 +39,7 @@ import { Reads } from './reads.js';
 export interface NodeParts<State, Commands> extends Pick<LeaderParts, 'timeOfDay'> {
   readonly machine: Machine<State, Commands>;
   readonly monitoring?: MonitoringOptions | undefined;
-  readonly node: Omit<NodeOptions<unknown>, 'machine' | 'evaluate'>;
+  readonly node: Omit<InternalNodeOptions<unknown>, 'machine' | 'evaluate'>;
 }
 
 /** Implements {@link Node}. */
@@ -51,7 +56,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   readonly #calls: OpenCalls;
   readonly #reads: Reads;
   readonly #monitoring: Monitoring;
-  #node: ClusterNode<unknown> | undefined;
+  #node: InternalNode<unknown> | undefined;
   #migrations: Migrations | undefined;
   /** The asynchronous context in which the node was opened. */
   readonly #scope = new AsyncResource('synod');
@@ -114,7 +119,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   /** Starts the node. If starting fails, the platform is closed. */
-  async open(signal?: AbortSignal): Promise<ClusterNode<unknown>> {
+  async open(signal?: AbortSignal): Promise<InternalNode<unknown>> {
     const { node: options } = this.#parts;
     const node = await this.#openNode(signal).catch(async (error: unknown) => {
       this.#end(new ClosedError(`node ${this.id}`));
@@ -217,7 +222,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.close();
   }
 
-  async #openNode(signal: AbortSignal | undefined): Promise<ClusterNode<unknown>> {
+  async #openNode(signal: AbortSignal | undefined): Promise<InternalNode<unknown>> {
     const { node: options } = this.#parts;
     const onEvent = options.onEvent && AsyncResource.bind(options.onEvent);
     const hooks = await this.#monitoring.hooks(options.platform, onEvent).catch(async (error) => {
@@ -225,7 +230,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
       throw error;
     });
     const evaluate = this.#evaluate.bind(this);
-    return await openNode({ ...options, ...hooks, machine: this.#machine, evaluate }, { signal });
+    return await openInternalNode({ ...options, ...hooks, machine: this.#machine, evaluate }, { signal });
   }
 
   /** Not an async function, which would add a second promise to each call. */
@@ -250,12 +255,12 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return limitCall(this.#opened(), what, options, () => ask(this.#monitoring));
   }
 
-  #opened(): ClusterNode<unknown> {
+  #opened(): InternalNode<unknown> {
     if (this.#node === undefined) throw new ClosedError(`node ${this.id}`);
     return this.#node;
   }
 
-  #running(): ClusterNode<unknown> {
+  #running(): InternalNode<unknown> {
     this.#ending.signal.throwIfAborted();
     return this.#opened();
   }
@@ -265,7 +270,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     return this.#tasks.proposer.submit(decodeRequest(request), freesSpace, request.length);
   }
 
-  #lead(node: ClusterNode<unknown>, signal: AbortSignal): void {
+  #lead(node: InternalNode<unknown>, signal: AbortSignal): void {
     if (this.#ending.signal.aborted) return;
     const { versions, committed } = this.#state;
     const jobFailed = (message: string, thrown?: unknown) => {
@@ -284,7 +289,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     });
   }
 
-  #followEvents({ divergence, platform }: ClusterNode<unknown>, { event }: NodeEvent): void {
+  #followEvents({ divergence, platform }: InternalNode<unknown>, { event }: NodeEvent): void {
     // Until its state is compared after a restart, a diverged node lets calls wait. The node keeps voting.
     if (event.type === 'stateDiverged' && event.differing.includes(this.id) && divergence)
       this.#fail(divergence);
@@ -300,7 +305,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   }
 
   /** Stops a node that lacks the active version, so that it never leads. The versions of older entries do not matter. */
-  #checkVersion(node: ClusterNode<unknown>): void {
+  #checkVersion(node: InternalNode<unknown>): void {
     try {
       this.#state.versions.get(this.#machine.root.version);
     } catch (error) {
@@ -309,7 +314,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     }
   }
 
-  #ended(node: ClusterNode<unknown>): void {
+  #ended(node: InternalNode<unknown>): void {
     const cause: SynodError = node.ended.reason;
     if (node.state === 'closed') this.#end(cause);
     else

@@ -5,8 +5,7 @@
  * still hang or be down, so a faulty migration stops one node at a time.
  */
 import { describeThrown } from '@synod/core/toolkit';
-import type { ClusterNode } from '@synod/node';
-import { warn } from '@synod/node/internal';
+import { type InternalNode, warn } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
 import { encodeBody } from '../machine/log-format.js';
 import type { MachineState } from '../machine/machine-state.js';
@@ -27,7 +26,7 @@ const smallBytesMax = 64 * 1024;
 
 /** The migrations of one process. */
 export class Migrations {
-  readonly #node: ClusterNode<unknown>;
+  readonly #node: InternalNode<unknown>;
   readonly #state: MachineState;
   readonly #token: string;
   readonly #monitoring: Monitoring;
@@ -38,7 +37,7 @@ export class Migrations {
   #problem: string | undefined;
 
   /** @param token - Identifies this process. */
-  constructor(node: ClusterNode<unknown>, state: MachineState, token: string, monitoring: Monitoring) {
+  constructor(node: InternalNode<unknown>, state: MachineState, token: string, monitoring: Monitoring) {
     this.#monitoring = monitoring;
     this.#node = node;
     this.#state = state;

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { isSynodError, type LogIndex } from '@synod/core';
 import type { MonitoringOptions } from '@synod/etcd-server/http';
-import type { NodeOptions } from '@synod/node';
+import type { InternalNodeOptions } from '@synod/node/internal';
 import { NodeObserver } from '@synod/telemetry';
 import { describeEntry } from '../machine/log-format.js';
 import { isBug } from '../machine/outcome.js';
@@ -15,7 +15,7 @@ const unmeasured = { requestBytes: 0, responseBytes: 0 };
 /** The observer of one node. */
 export class Monitoring extends NodeObserver {
   constructor(
-    { id, platform }: Pick<NodeOptions<unknown>, 'id' | 'platform'>,
+    { id, platform }: Pick<InternalNodeOptions<unknown>, 'id' | 'platform'>,
     machine: ReplicatedMachine,
     { version, commands }: { readonly version: number; readonly commands: unknown },
     { record, traces }: MonitoringOptions = {},

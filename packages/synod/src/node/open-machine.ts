@@ -2,10 +2,8 @@
 
 import type { MonitoringOptions } from '@synod/etcd-server/http';
 import {
-  applicationOptionNames,
-  checkEffects,
   closePlatform,
-  parseSettings,
+  parseApplicationSettings,
   prepareApplicationNode,
   warn,
   warnOfLowMemory,
@@ -21,7 +19,7 @@ export interface OpenOptions<State, Commands> extends ApplicationOptions {
   /** The state machine. The handlers of the leader decide. */
   readonly machine: Machine<State, Commands>;
   /** Publishes the URL of this node's `requestHandler`, and switches recordings and traces on. Default: none of these. */
-  readonly monitoring?: MonitoringOptions;
+  readonly monitoring?: MonitoringOptions | undefined;
 }
 
 /** Checks the options, opens the data directory and starts the node. */
@@ -29,11 +27,8 @@ export async function openMachine<State, Commands>(
   options: OpenOptions<State, Commands>,
   signal: AbortSignal,
 ): Promise<Node<State, Commands>> {
-  const others = ['machine', ...applicationOptionNames];
-  const settings = parseSettings(options, 'node', { program: 'library', others });
+  const settings = parseApplicationSettings(options, ['machine', 'monitoring']);
   const { machine, id, monitoring } = options;
-  const { backupDirectory, backupIntervalMs, backupsKept } = options;
-  checkEffects({ backupDirectory, backupIntervalMs, backupsKept });
   copyPlain(parseMachine(machine).initial, 'initial');
   const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' }, signal);
   let node: MachineNode<State, Commands>;

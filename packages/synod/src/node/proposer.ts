@@ -2,7 +2,8 @@
 import type { AsyncResource } from 'node:async_hooks';
 import { isSynodError, type LogIndex, StorageFullError, SynodError } from '@synod/core';
 import { type Deferred, deferred, describeThrown } from '@synod/core/toolkit';
-import { type ClusterNode, NotLeaderError, OutcomeUnknownError, OverloadedError } from '@synod/node';
+import { NotLeaderError, OutcomeUnknownError, OverloadedError } from '@synod/node';
+import type { InternalNode } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
 import { type Evaluation, Evaluator, type EvaluatorParts } from '../machine/evaluator.js';
 import { type Entry, encodeEntry } from '../machine/log-format.js';
@@ -56,7 +57,7 @@ const migrating = notReady('the state is being migrated');
 
 /** The proposer of one leadership. When it drops its working view, the requests fail, and their nodes send them again. */
 export class Proposer {
-  readonly #node: ClusterNode<unknown>;
+  readonly #node: InternalNode<unknown>;
   readonly #parts: ProposerParts;
   readonly #jobs: Job[] = [];
   #view: Evaluator | undefined;
@@ -69,7 +70,7 @@ export class Proposer {
   /** Whether the next evaluation waits until no entry is in flight. */
   #mustCommit = false;
 
-  constructor(node: ClusterNode<unknown>, parts: ProposerParts) {
+  constructor(node: InternalNode<unknown>, parts: ProposerParts) {
     this.#node = node;
     this.#parts = parts;
     void this.#openView(false);

@@ -2,7 +2,8 @@
 import { AsyncResource } from 'node:async_hooks';
 import { type Clock, type Defer, isSynodError } from '@synod/core';
 import { deferred, onAbort, parseFunction, parseKnown, parseNumber } from '@synod/core/toolkit';
-import { ClosedError, type ClusterNode, type Platform } from '@synod/node';
+import { ClosedError, type Platform } from '@synod/node';
+import type { InternalNode } from '@synod/node/internal';
 import { StaleError } from '../errors.js';
 import { type EventCursor, type EventLog, type LoggedEvent, pageOf } from '../machine/event-log.js';
 import type { MachineState } from '../machine/machine-state.js';
@@ -29,7 +30,7 @@ export class Reads {
   readonly queries: Queries;
   readonly #monitoring: Monitoring;
   readonly #state: MachineState;
-  readonly #running: () => ClusterNode<unknown>;
+  readonly #running: () => InternalNode<unknown>;
   readonly #isMigrating: () => boolean;
   readonly #clock: Clock;
   readonly #defer: Defer;
@@ -39,7 +40,7 @@ export class Reads {
   /** @param running - Returns the node. Throws if it is closed or has failed. */
   constructor(
     state: MachineState,
-    running: () => ClusterNode<unknown>,
+    running: () => InternalNode<unknown>,
     isMigrating: () => boolean,
     ended: AbortSignal,
     monitoring: Monitoring,

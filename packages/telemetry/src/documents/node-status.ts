@@ -1,6 +1,12 @@
 /** Builds the status of a node, and parses the status that another process has sent. */
-import type { ClusterNode, Platform, Program, SettingName } from '@synod/node';
-import { settingTable, spellSetting } from '@synod/node/internal';
+import type { Platform } from '@synod/node';
+import {
+  type InternalNode,
+  type Program,
+  type SettingName,
+  settingTable,
+  spellSetting,
+} from '@synod/node/internal';
 import type { SystemPlatform } from '@synod/node/system';
 import { snapshotsFail, storageIsFull } from '../events/log-lines.js';
 import { lacksDescriptors } from '../signals/process-monitor.js';
@@ -13,7 +19,7 @@ const noDescriptors = 'the process has no file descriptors left: too many open f
 
 /** Returns the fields of the status that the node itself knows. There is no node while its storage is opened. */
 export function describeNode(
-  node: ClusterNode<unknown> | undefined,
+  node: InternalNode<unknown> | undefined,
 ): Pick<NodeStatusDocument, 'state' | 'addresses'> & Partial<NodeStatusDocument> {
   if (node === undefined)
     return { state: 'starting', reason: 'it is opening its storage', addresses: { peer: '', client: '' } };

@@ -1,7 +1,8 @@
 /** Types of the JSON documents about a node: status, members, log and events. Absent values are omitted, never `null`. */
 
 import type { EngineKind, EngineStatus, NodeId } from '@synod/core';
-import type { Program, WantedVotersStatus } from '@synod/node';
+import type { WantedVotersStatus } from '@synod/node';
+import type { Program } from '@synod/node/internal';
 import type { SignalsDocument } from './explain-documents.js';
 
 /** Response to a failed request, with any status. */

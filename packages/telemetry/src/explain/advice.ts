@@ -1,7 +1,6 @@
 /** The parts of findings and errors that depend on how the nodes were started: options and commands. */
 import type { NodeId } from '@synod/core';
-import type { Program, SettingName } from '@synod/node';
-import { spellSetting } from '@synod/node/internal';
+import { type Program, type SettingName, spellSetting } from '@synod/node/internal';
 
 /** Exit code of a process whose node has lost its disk. */
 export const lostDiskExitCode = 11;

@@ -1,6 +1,6 @@
 /** Collects the statuses of all nodes over the peer connections, which needs neither a leader nor a gateway. */
 import type { NodeId } from '@synod/core';
-import type { ClusterNode } from '@synod/node';
+import type { InternalNode } from '@synod/node/internal';
 import type { ExplainDocument } from '../documents/explain-documents.js';
 import { readNodeStatus } from '../documents/node-status.js';
 import type { NodeStatusDocument } from '../documents/status-documents.js';
@@ -9,7 +9,7 @@ import { probePort } from '../signals/link-monitor.js';
 import type { Observation, ObservedNode } from './cluster-view.js';
 import { diagnose } from './diagnose.js';
 
-type Peer = ReturnType<ClusterNode<unknown>['knownPeers']>[number];
+type Peer = ReturnType<InternalNode<unknown>['knownPeers']>[number];
 
 const method = 'status';
 const timeoutMs = 1_000;
@@ -27,7 +27,7 @@ export function explainer(observe: () => Observation | Promise<Observation>): ()
 }
 
 /** Responds to status requests from peers. A request for another node's status is forwarded to that node. */
-export function answerStatusCalls({ id, peers }: ClusterNode<unknown>, own: () => NodeStatusDocument): void {
+export function answerStatusCalls({ id, peers }: InternalNode<unknown>, own: () => NodeStatusDocument): void {
   peers.handle(method, (payload) => {
     const wanted = Buffer.from(payload).toString();
     return wanted === id
@@ -44,11 +44,11 @@ export function answerStatusCalls({ id, peers }: ClusterNode<unknown>, own: () =
  * @param clientUrlOf - Returns the URL for clients that a peer has reported.
  */
 export async function observeCluster(
-  node: ClusterNode<unknown> | undefined,
+  node: InternalNode<unknown> | undefined,
   own: () => NodeStatusDocument,
   clientUrlOf?: (peer: NodeId) => string | undefined,
 ): Promise<Observation> {
-  const observe = async ({ id, address }: Peer, from: ClusterNode<unknown>): Promise<ObservedNode> => {
+  const observe = async ({ id, address }: Peer, from: InternalNode<unknown>): Promise<ObservedNode> => {
     const observed = await observePeer(from, id);
     const url = clientUrlOf?.(id);
     // A client port that answers shows that a silent node is running. One that does not explains why it has no clients.
@@ -69,7 +69,7 @@ function isOnHostOf(url: string | undefined, address = ''): url is string {
   return url.startsWith('http') && new URL(url).hostname === new URL(address).hostname;
 }
 
-async function observePeer({ peers, platform }: ClusterNode<unknown>, id: NodeId): Promise<ObservedNode> {
+async function observePeer({ peers, platform }: InternalNode<unknown>, id: NodeId): Promise<ObservedNode> {
   const ask = async (through: NodeId): Promise<ObservedNode> => {
     const answer = await peers.call(through, method, Buffer.from(id), timeoutMs);
     const status = readNodeStatus(Buffer.from(answer).toString());

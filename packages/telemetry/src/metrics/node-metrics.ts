@@ -1,6 +1,7 @@
 /** Metrics of a node. They are defined in definitions.ts. */
 import type { NodeId } from '@synod/core';
-import type { ClusterNode, NodeEvent, Platform } from '@synod/node';
+import type { NodeEvent, Platform } from '@synod/node';
+import type { InternalNode } from '@synod/node/internal';
 import type { TransportStats } from '@synod/transport-ws';
 import { systemOf } from '../documents/node-status.js';
 import type { CertificateDocument, NodeStatusDocument } from '../documents/status-documents.js';
@@ -20,7 +21,7 @@ export class NodeMetrics {
   #replica: ReplicaMeter | undefined;
 
   /** Starts to measure the node. */
-  follow(node: ClusterNode<unknown>): void {
+  follow(node: InternalNode<unknown>): void {
     this.#replica = new ReplicaMeter(node);
   }
 
@@ -115,7 +116,7 @@ export function serverMetrics(
 }
 
 /** Returns the metrics of scheduled backups, if the node has a schedule. */
-export function backupMetrics(node: ClusterNode<unknown> | undefined): MetricValues {
+export function backupMetrics(node: InternalNode<unknown> | undefined): MetricValues {
   if (node?.settings.backupDirectory === undefined) return {};
   return {
     synod_backup_timestamp_seconds: (node.platform.backups?.newestMs ?? 0) / 1000,

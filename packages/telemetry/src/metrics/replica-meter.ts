@@ -1,14 +1,14 @@
 /** Metrics of a node, derived from its status and its events. There is one event per batch, not per entry. */
 
 import { type LogIndex, type NodeId, votersOf } from '@synod/core';
-import { parseFunctions } from '@synod/core/toolkit';
 import type { ClusterNode, NodeEvent } from '@synod/node';
+import { type InternalNode, internalsOf } from '@synod/node/internal';
 import { IndexTimes } from '../index-times.js';
 import { Histogram, type MetricValues } from './format.js';
 
 /** Measures one node for as long as it is open. */
 export class ReplicaMeter {
-  readonly #node: ClusterNode<unknown>;
+  readonly #node: InternalNode<unknown>;
   readonly #appended = new IndexTimes();
   readonly #committed = new IndexTimes();
   readonly #sync = new Histogram();
@@ -24,7 +24,7 @@ export class ReplicaMeter {
 
   /** @param node - The node. Its events are counted from now on. */
   constructor(node: ClusterNode<unknown>) {
-    this.#node = parseFunctions(node, 'node', ['onEvent', 'onProgress']);
+    this.#node = internalsOf(node);
     node.onEvent((event) => this.#count(event));
   }
 

@@ -3,7 +3,8 @@
 import * as net from 'node:net';
 import * as tls from 'node:tls';
 import { type DisconnectCode, isSynodError, type NodeId, type PeerAddress } from '@synod/core';
-import type { ClusterNode, NodeEvent, PeerCalls } from '@synod/node';
+import type { NodeEvent, PeerCalls } from '@synod/node';
+import type { InternalNode } from '@synod/node/internal';
 import type { PeerStats } from '@synod/transport-ws';
 import type { PeerSignals, PortProbe } from '../documents/explain-documents.js';
 import type { Occurrences } from './occurrences.js';
@@ -29,7 +30,7 @@ const reportBytesMax = 400;
 
 /** Answers the pings of peers with this node's wall-clock time, its client URL, and the delay of its event loop. */
 export function answerPings(
-  node: ClusterNode<unknown>,
+  node: InternalNode<unknown>,
   process: ProcessMonitor,
   linkTo: (peer: NodeId) => LinkMonitor | undefined,
 ): void {

@@ -2,8 +2,8 @@
 
 import { randomUUID } from 'node:crypto';
 import type { NodeId } from '@synod/core';
-import type { ClusterNode, NodeEvent } from '@synod/node';
-import { guarded } from '@synod/node/internal';
+import type { NodeEvent } from '@synod/node';
+import { guarded, type InternalNode } from '@synod/node/internal';
 import type { Finding, SignalsDocument } from '../documents/explain-documents.js';
 import { systemOf } from '../documents/node-status.js';
 import type { EventDocument } from '../documents/status-documents.js';
@@ -48,7 +48,7 @@ const concernsPeers = /^(EVENT_LOOP|MEMORY|DESCRIPTORS|DISK_F)/;
 export class NodeSignals {
   /** Called with each measured round trip. */
   onRoundTrip: ((peer: NodeId, ms: number) => void) | undefined;
-  readonly #node: ClusterNode<unknown>;
+  readonly #node: InternalNode<unknown>;
   readonly #observer: Observer;
   readonly #start = randomUUID().slice(0, 8);
   readonly #history = new Occurrences();
@@ -76,7 +76,7 @@ export class NodeSignals {
   #term: number | undefined;
 
   /** Starts measuring. `isNew` says that the node has just been opened, so that its peers may still be starting. */
-  constructor(node: ClusterNode<unknown>, observer: Observer, isNew: boolean) {
+  constructor(node: InternalNode<unknown>, observer: Observer, isNew: boolean) {
     this.#node = node;
     this.#observer = observer;
     this.#writes = new WriteMonitor(node, this.#process);

@@ -1,4 +1,5 @@
-import type { ClusterNode, NodeEvent } from '@synod/node';
+import type { NodeEvent } from '@synod/node';
+import type { InternalNode } from '@synod/node/internal';
 import { expect, it, vi } from 'vitest';
 import { ProcessMonitor } from './process-monitor.js';
 import { WriteMonitor } from './write-monitor.js';
@@ -15,7 +16,7 @@ function measuredMs(own: { lastSyncMs?: () => number }, busyShare: number): numb
   const storage = { writeCount: 0, ...own };
   let emit = (_: Partial<NodeEvent['event']>): void => {};
   const onProgress = (listener: (event: object) => void) => (emit = (event) => listener({ event }));
-  const node = { platform: { storage }, onProgress } as unknown as ClusterNode<unknown>;
+  const node = { platform: { storage }, onProgress } as unknown as InternalNode<unknown>;
   const monitor = new WriteMonitor(node, new ProcessMonitor());
   emit({ type: 'entriesAppended' });
   for (let batch = 0; batch < 30; batch++) {

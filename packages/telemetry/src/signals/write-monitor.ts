@@ -2,7 +2,8 @@
 import { randomFill } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import type { LogIndex } from '@synod/core';
-import type { ClusterNode, NodeEvent } from '@synod/node';
+import type { NodeEvent } from '@synod/node';
+import type { InternalNode } from '@synod/node/internal';
 import type { DiskSignals, SignalsDocument } from '../documents/explain-documents.js';
 import { systemOf } from '../documents/node-status.js';
 import type { Moment, ProcessMonitor } from './process-monitor.js';
@@ -23,7 +24,7 @@ const pendingMsMin = 1_000;
 /** The write path of one node. It has no timer, and measures only while there are writes. */
 export class WriteMonitor {
   space: Omit<DiskSignals, 'syncMs' | 'hasThread'> = {};
-  readonly #node: ClusterNode<unknown>;
+  readonly #node: InternalNode<unknown>;
   readonly #process: ProcessMonitor;
   readonly #directory: string | undefined;
   readonly #threadPool = new WaitMeter('threadPool');
@@ -40,7 +41,7 @@ export class WriteMonitor {
   #probed = { atMs: Number.NEGATIVE_INFINITY, ms: 0 };
   #isReadingSpace = false;
 
-  constructor(node: ClusterNode<unknown>, process: ProcessMonitor) {
+  constructor(node: InternalNode<unknown>, process: ProcessMonitor) {
     this.#node = node;
     this.#process = process;
     this.#directory = systemOf(node.platform)?.directory;

@@ -96,9 +96,11 @@ export const inRaft = bugsIn<typeof import('@synod/raft')>('@synod/raft', 'index
 }));
 
 /** Defines a bug in the node, or in a package that it imports. */
-export const inNode = bugsIn<typeof import('@synod/node')>('@synod/node', 'index.ts', ({ openNode }) => ({
-  openNode,
-}));
+export const inNode = bugsIn<Pick<typeof import('@synod/node/internal'), 'openInternalNode'>>(
+  '@synod/node',
+  'open-node.ts',
+  (changed) => ({ openNode: changed.openInternalNode }),
+);
 
 /**
  * Builds and loads a package with changes.

@@ -11,6 +11,7 @@ import {
 } from '@synod/etcd-server/internal';
 import type { RevisionKeyValueOutput } from '@synod/linearizability';
 import type { ClusterNode } from '@synod/node';
+import { type InternalNode, internalsOf } from '@synod/node/internal';
 import type { ReportFailure } from '@synod/simulator';
 import { pick } from '@synod/testing/simulation';
 import { type Client, keys, StoreWorkload } from './store-workload.js';
@@ -50,7 +51,11 @@ export class EtcdWorkload extends StoreWorkload {
   }
 
   serve(node: ClusterNode<KvResult>, machine: KvStateMachine): EtcdServer {
-    const server = new this.#Server({ node, machine, settings: { electionTimeoutMs: 500 } });
+    const server = new this.#Server({
+      node: internalsOf(node),
+      machine,
+      settings: { electionTimeoutMs: 500 },
+    });
     this.#services.set(node, server.services);
     return server;
   }
@@ -145,7 +150,7 @@ export class EtcdWorkload extends StoreWorkload {
   /** Calls a random member. Returns the answer, or the effect of the failed call. */
   async #call<Value>(
     { random, nodes, phase, call }: Client,
-    run: (services: EtcdServices, call: Call, node: ClusterNode<KvResult>) => Promise<Value>,
+    run: (services: EtcdServices, call: Call, node: InternalNode<KvResult>) => Promise<Value>,
   ): Promise<Value | 'none' | 'unknown'> {
     const timeoutMs = phase === 'healthy' ? 10_000 : pick(random, [300, 2000, 10_000]);
     const context = {
@@ -159,7 +164,7 @@ export class EtcdWorkload extends StoreWorkload {
       const value = await call(pick(random, nodes), async (node) => {
         const services = this.#services.get(node);
         if (services === undefined) throw new Error(`${node.id} runs no server`);
-        return await run(services, context, node);
+        return await run(services, context, internalsOf(node));
       });
       this.answers++;
       return value;

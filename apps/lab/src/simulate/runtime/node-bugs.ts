@@ -29,7 +29,7 @@ const bugs: readonly PlantedBug[] = [
     to: '',
   }),
   inNode('barrier-skipped', 'skips the read barrier once the node has caught up', {
-    file: 'node/cluster-node.ts',
+    file: 'node/internal-node.ts',
     from: 'const signal = options?.signal;',
     to: 'const signal = options?.signal; if (this.#hasCaughtUp) return Promise.resolve();',
   }),
@@ -44,7 +44,7 @@ const bugs: readonly PlantedBug[] = [
     to: 'return;',
   }),
   inNode('new-members-ignored', 'does not connect to members that were added', {
-    file: 'node/cluster-node.ts',
+    file: 'node/internal-node.ts',
     from: 'this.#addresses.setMembership(event.membership, event.index);',
     to: 'void 0;',
   }),

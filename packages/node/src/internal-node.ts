@@ -1,0 +1,585 @@
+/**
+ * A running node. Single calls go to `loop/local-calls.ts`. This file
+ * adds what spans several attempts or nodes: delivery to the leader, retries, the leader's tasks, and draining.
+ */
+
+import {
+  ByteReader,
+  ByteWriter,
+  type EngineKind,
+  type Epoch,
+  isSynodError,
+  type LogIndex,
+  type Membership,
+  type NodeId,
+} from '@synod/core';
+import {
+  BytePool,
+  parseBytes,
+  parseFunction,
+  parseFunctions,
+  parseInteger,
+  parseKnown,
+} from '@synod/core/toolkit';
+import { BatchWindow } from './calls/batch-window.js';
+import { type CallOptions, checkCall, parseCallOptions } from './calls/call-table.js';
+import { limitCall, limitWait } from './calls/limit-wait.js';
+import type { PeerCalls } from './calls/peer-calls.js';
+import type { Applied, ChangeOptions, SubmitOptions } from './calls/proposals.js';
+import type { BoundedAnswer, BoundedReadOptions, ReadOptions } from './calls/reads.js';
+import { Retries } from './calls/retries.js';
+import type { CloseOptions, ClusterNode } from './cluster-node.js';
+import type { NodeUrls } from './contracts/addresses.js';
+import { NotLeaderError, type StateDivergedError } from './contracts/errors.js';
+import type { NodeEvent } from './contracts/events.js';
+import type { Platform } from './contracts/platform.js';
+import type { AddressBook } from './identity/address-book.js';
+import type { NodeLoop } from './loop/node-loop.js';
+import type { NodeParts } from './loop/node-parts.js';
+import { EarlyElections, handOver } from './members/leadership.js';
+import { MemberService } from './members/member-service.js';
+import type { InternalNodeOptions, NodeTiming, TimedSettings } from './node-options.js';
+import type { NodeSettings } from './settings/settings.js';
+import type { NodeState } from './shared-parts/lifecycle.js';
+import { countersOf, type NodeCounters, type NodeStatus, statusOf } from './status/node-status.js';
+import { describeWaiting, type PeerProblems, waitingReport } from './status/waiting-report.js';
+import { guarded } from './tasks/listener-warning.js';
+
+/** Maximum time to wait until another node has taken over the leadership, in milliseconds. */
+const transferMs = 1500;
+/** Maximum time to wait until the peers have received the last messages and answers, in milliseconds. */
+const drainMs = 500;
+const waitingCheckMs = 500;
+const closingMsDefault = 15_000;
+/** Ticks after its time limit in which an attempt can still report its own error, which knows the effect. */
+const graceTicks = 3;
+const methods = { submit: 'submit', submitFreeing: 'submitFreeing' } as const;
+const indexWriter = new ByteWriter(16);
+const delayedCommands = new BytePool();
+
+/** A node with the members that only Synod's own packages use. {@link ClusterNode} documents the public ones. */
+export class InternalNode<Result> implements ClusterNode<Result> {
+  readonly id: NodeId;
+  readonly cluster: string;
+  /** Consensus protocol. */
+  readonly engine: EngineKind;
+  /** The settings, with the defaults filled in. */
+  readonly settings: NodeSettings;
+  /** Timing of the engine, in ticks. */
+  readonly timing: NodeTiming;
+  /** Default time limit of a request in milliseconds: five seconds, plus the time for an election. */
+  readonly requestTimeoutMs: number;
+  /** The platform with which the node was opened. Code on top of the node takes its clock from here. */
+  readonly platform: Platform;
+  readonly members: MemberService;
+  /** Named calls to other nodes. */
+  readonly peers: PeerCalls;
+  /** Resolves when enough peers have recorded the disk of this node for it to take part. Rejects if it ends before. */
+  readonly admitted: Promise<void>;
+  readonly failed: Promise<never>;
+  /** Aborted at the moment at which the node fails or is stopped. Its reason is the SynodError that says why. */
+  readonly ended: AbortSignal;
+  readonly #parts: NodeParts<Result>;
+  readonly #loop: NodeLoop<Result>;
+  readonly #options: InternalNodeOptions<Result>;
+  readonly #addresses: AddressBook;
+  readonly #retries: Retries;
+  readonly #writes: BatchWindow;
+  readonly #reads: BatchWindow;
+  readonly #elections: EarlyElections;
+  readonly #problems: PeerProblems;
+  /** The tasks of {@link ClusterNode.whileLeading}, each with the controller of its current run. */
+  readonly #tasks = new Map<(signal: AbortSignal) => void, AbortController | undefined>();
+  readonly #onSubmit: InternalNodeOptions<Result>['onSubmit'];
+  #hasCaughtUp = false;
+  #readying: Promise<void> | undefined;
+  #closed: Promise<void> | undefined;
+  #stopped: Promise<void> | undefined;
+
+  constructor(
+    loop: NodeLoop<Result>,
+    options: InternalNodeOptions<Result>,
+    { timing, ...settings }: TimedSettings,
+    addresses: AddressBook,
+    problems: PeerProblems,
+  ) {
+    const { id, platform, peers, events } = loop;
+    const { clock, storage, transport } = platform;
+    const { lifecycle, driver, incarnations, progress, calls } = loop.parts;
+    this.id = id;
+    this.cluster = platform.transport.cluster ?? '';
+    this.engine = settings.engine;
+    this.settings = settings;
+    this.timing = timing;
+    this.requestTimeoutMs = 5000 + 2 * timing.tickMs * timing.electionTicks;
+    this.platform = platform;
+    this.peers = peers;
+    this.admitted = incarnations.admitted;
+    this.failed = lifecycle.failed;
+    this.ended = lifecycle.ended;
+    this.#loop = loop;
+    this.#parts = loop.parts;
+    this.#options = options;
+    this.#onSubmit = options.onSubmit && guarded('onSubmit', options.onSubmit);
+    this.#addresses = addresses;
+    this.#problems = problems;
+    this.#retries = new Retries(platform, this.ended);
+    this.#writes = new BatchWindow(platform);
+    this.#reads = new BatchWindow(platform);
+    const defer = platform.defer.bind(platform);
+    this.#elections = new EarlyElections({ id, clock, defer, transport, lifecycle, driver, calls }, timing);
+    this.members = new MemberService(
+      {
+        id,
+        engineKind: this.engine,
+        clock,
+        storage,
+        transport,
+        peers,
+        lifecycle,
+        driver,
+        incarnations,
+        calls,
+      },
+      addresses,
+      this.#retries,
+    );
+    addresses.setMembership(driver.members.membership, driver.members.index);
+    for (const method of [methods.submit, methods.submitFreeing])
+      peers.handle(method, (command, _, timeoutMs) =>
+        this.#proposeForwarded(command, { timeoutMs, freesSpace: method === methods.submitFreeing }),
+      );
+    events.subscribe(({ event }) => this.#follow(event));
+    this.admitted.then(
+      () => {
+        this.#elections.plan();
+        this.#retries.wake();
+      },
+      () => undefined,
+    );
+    const report = waitingReport({ clock, events, progress, calls }, () => this.status().reason);
+    loop.every(waitingCheckMs, report);
+    this.ended.addEventListener('abort', () => {
+      this.#elections.close();
+      this.#leaderChanged();
+      this.#retries.wake();
+    });
+  }
+
+  /** The state machine. */
+  get machine(): InternalNodeOptions<Result>['machine'] {
+    return this.#options.machine;
+  }
+
+  /** Lifecycle state. */
+  get state(): NodeState {
+    return this.#parts.lifecycle.state;
+  }
+
+  /** The epoch of the cluster; `undefined` until a new node has learned it. A new founder first has the epoch `0`. */
+  get epoch(): Epoch | undefined {
+    return this.#parts.incarnations.identity.epoch;
+  }
+
+  get leader(): NodeId | undefined {
+    return this.#parts.driver.leader;
+  }
+
+  get isLeader(): boolean {
+    return this.#parts.driver.leader === this.id;
+  }
+
+  get appliedIndex(): LogIndex {
+    return this.#parts.applied.index;
+  }
+
+  /** Whether this node has completed a {@link ClusterNode.barrier} since its start. Until then, its state may be very old. */
+  get hasCaughtUp(): boolean {
+    return this.#hasCaughtUp;
+  }
+
+  /** Whether clients should leave this node: no barrier has completed for some seconds, or only its disk is too full for writes. */
+  get isBehind(): boolean {
+    return this.#parts.progress.isBehind;
+  }
+
+  /** The field `isRemoved` of {@link ClusterNode.status}, which a member finds without collecting its status. */
+  get isRemoved(): boolean {
+    const { removal } = this.#parts.calls;
+    const { members } = this.#parts.driver;
+    const isMember = removal === undefined && members.membership.members.some(({ id }) => id === this.id);
+    return !isMember && this.status().isRemoved;
+  }
+
+  /**
+   * The error with which calls are refused because the state differs from that of the other nodes; otherwise
+   * `undefined`. It survives restarts. While it is set, nothing may be answered from the state machine directly, such as
+   * the result of a forwarded command. The event `stateRepaired` ends it.
+   */
+  get divergence(): StateDivergedError | undefined {
+    return this.#parts.applied.divergence;
+  }
+
+  submit(command: Uint8Array, options: SubmitOptions = {}): Promise<LogIndex> {
+    try {
+      const tooLarge = this.#parts.proposals.sizeRefusal(parseBytes(command, 'the command').length);
+      if (tooLarge !== undefined) throw tooLarge;
+      checkCall('the proposal', options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    const { timeoutMs = this.requestTimeoutMs, signal, freesSpace } = options;
+    const outcome = this.#inWindow(command, (bytes) =>
+      this.#deliver(bytes, { timeoutMs, signal, freesSpace }),
+    );
+    this.#onSubmit?.(outcome);
+    return outcome;
+  }
+
+  propose(command: Uint8Array, options: SubmitOptions = {}): Promise<Applied<Result>> {
+    return this.#parts.calls.propose(command, options);
+  }
+
+  barrier(options: CallOptions = {}): Promise<void> {
+    const signal = options?.signal;
+    return this.repeat(
+      (timeoutMs) => this.#reads.run(() => this.read(this.#markCaughtUp, { timeoutMs, signal })),
+      options,
+    );
+  }
+
+  read<Value>(query: () => Value, options: ReadOptions = {}): Promise<Value> {
+    return this.#parts.calls.read(query, options);
+  }
+
+  readBounded<Value>(query: () => Value, options: BoundedReadOptions): Promise<BoundedAnswer<Value>> {
+    return this.#parts.calls.readBounded(query, options);
+  }
+
+  async retry<Value>(
+    attempt: (timeoutMs: number) => Promise<Value>,
+    options: CallOptions = {},
+  ): Promise<Value> {
+    const { timeoutMs = this.requestTimeoutMs, signal } = parseCallOptions(options);
+    const limit = { timeoutMs: timeoutMs + graceTicks * this.timing.tickMs, signal };
+    const error = {
+      what: 'the request',
+      effect: 'unknown',
+      advice: 'its last attempt may still take effect',
+    } as const;
+    return await limitWait(
+      this.platform.clock,
+      this.repeat(parseFunction(attempt, 'attempt'), options),
+      limit,
+      error,
+    );
+  }
+
+  /** Like {@link ClusterNode.retry}, for attempts that keep to the limits themselves. It needs no timer. */
+  repeat<Value>(attempt: (timeoutMs: number) => Promise<Value>, options: CallOptions = {}): Promise<Value> {
+    try {
+      return this.#retries.run(
+        attempt,
+        parseCallOptions(options).timeoutMs ?? this.requestTimeoutMs,
+        options.signal,
+      );
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  async ready(options: CallOptions = {}): Promise<void> {
+    await limitCall(this, `the wait for ${this.id}`, options, () => {
+      this.#readying ??= this.#catchUp().finally(() => (this.#readying = undefined));
+      return this.#readying;
+    });
+  }
+
+  async #catchUp(): Promise<void> {
+    while (!this.#hasCaughtUp || this.ended.aborted)
+      await this.barrier().catch((error: unknown) => {
+        if (!isSynodError(error) || !error.retryable || this.ended.aborted) throw error;
+        return this.#retries.pause(this.timing.tickMs);
+      });
+  }
+
+  /**
+   * Waits until this node knows a leader, which can be this node, and returns it.
+   *
+   * @throws {@link TimedOutError} or {@link AbortedError}.
+   */
+  async waitForLeader(options: CallOptions = {}): Promise<NodeId> {
+    const { lifecycle, driver, calls, leaderWaits } = this.#parts;
+    checkCall('the wait for a leader', options);
+    if (lifecycle.hasEnded) throw calls.refusal();
+    return driver.leader ?? (await leaderWaits.wait(options));
+  }
+
+  whileLeading(task: (signal: AbortSignal) => void): () => void {
+    const own = guarded(`a leader task of ${this.id}`, parseFunction(task, 'task'));
+    this.#tasks.set(own, undefined);
+    this.#restartTask(own);
+    return () => {
+      const run = this.#tasks.get(own);
+      this.#tasks.delete(own);
+      run?.abort();
+    };
+  }
+
+  /**
+   * Runs a task at an interval until the node ends. It shares the node's timer, so it does not wake the process. On an idle
+   * node it runs at most once in {@link InternalNode.idleTickMs}.
+   *
+   * @param task - Its first error is reported by `process.emitWarning`.
+   * @returns A function that prevents further runs.
+   */
+  every(intervalMs: number, task: () => void): () => void {
+    return this.#loop.every(parseInteger(intervalMs, 'intervalMs', 1), parseFunction(task, 'task'));
+  }
+
+  /** Time between two wake-ups of an idle node, in milliseconds: at most 250. */
+  get idleTickMs(): number {
+    return this.#loop.idleTicks * this.timing.tickMs;
+  }
+
+  /** Keeps the node from being idle for at least {@link InternalNode.idleTickMs}, for a task whose deadline is near. */
+  stayAwake(): void {
+    this.#loop.stayAwake();
+  }
+
+  /**
+   * Makes one attempt to transfer the leadership from this node. `members.transferLeadership` works on any node.
+   *
+   * @param to - The new leader. Default: the engine chooses one.
+   * @returns The new leader. It can differ from `to` if there was an election in the meantime.
+   * @throws {@link NotLeaderError}, {@link NotReadyError}, or `TIMED_OUT` or `ABORTED`, after which it may still happen.
+   */
+  transferLeadership(to?: NodeId, options: CallOptions = {}): Promise<NodeId> {
+    return this.#parts.calls.transferLeadership(to, options);
+  }
+
+  /**
+   * Proposes new members on the leader, and resolves when the change is committed and applied here. Prefer
+   * {@link ClusterNode.members}, which works on any node and also protects the new voters against lost disks.
+   *
+   * @throws the errors of {@link ClusterNode.propose}; {@link NotReadyError} while another change is in progress or a
+   * new voter has not caught up; {@link ConflictError} when the current membership's log index differs from
+   * `ifMembershipIndex`; InvalidArgumentError for an invalid target.
+   */
+  changeMembership(target: Membership, options: ChangeOptions = {}): Promise<Applied<undefined>> {
+    return this.#parts.calls.changeMembership(target, options);
+  }
+
+  /** Starts an election immediately, without waiting for an election timeout. For operators and tests. */
+  campaign(): void {
+    this.#parts.calls.campaign();
+  }
+
+  requestSnapshot(): void {
+    this.#parts.driver.step({ type: 'requestSnapshot' });
+  }
+
+  /**
+   * Stores a snapshot of the current state, so that a restart does not apply the commands up to here again. Resolves when
+   * the attempt has ended, even if it fails: a failure is reported by the event `snapshotFailed`. Does nothing if the
+   * stored snapshot is up to date, or if the node is not running, has diverged, or is being restored.
+   */
+  async takeSnapshot(options: CallOptions = {}): Promise<void> {
+    await limitCall(this, 'the snapshot', options, () => this.#parts.taker.takeLatest(), 'unknown');
+  }
+
+  /** Returns the addresses of a node, as far as they are known. */
+  urlsOf(id: NodeId): NodeUrls {
+    return this.#addresses.urlsOf(id);
+  }
+
+  /** Returns the other nodes to which this one connects, with their addresses. */
+  knownPeers(): readonly { readonly id: NodeId; readonly address: string | undefined }[] {
+    return this.#addresses.others();
+  }
+
+  /** Says why this node cannot work with a peer: they are not connected, or do not match. Otherwise returns `undefined`. */
+  problemWith(peer: NodeId): string | undefined {
+    if (!this.platform.transport.connected().includes(peer)) return this.#problems.explain(this.id, peer);
+    return this.#parts.identities.mismatches.find((each) => each.peer === peer)?.refusal.reason;
+  }
+
+  status(): NodeStatus {
+    const status = statusOf(this.#parts, this.platform);
+    const { membership, membershipIndex = 0, isMembershipPending } = status.engine;
+    const isMember = membership.members.some(({ id }) => id === this.id);
+    const isRemoved =
+      this.#parts.calls.removal !== undefined ||
+      (!isMember && !isMembershipPending && membershipIndex >= Math.max(1, this.#addresses.knownIndex));
+    const isServing =
+      status.state === 'running' &&
+      this.leader !== undefined &&
+      !status.diverged &&
+      status.stall === undefined;
+    const peers = this.knownPeers().map(({ id }) => id);
+    const reason = this.ended.aborted
+      ? this.ended.reason.message
+      : describeWaiting(status, isRemoved, peers, this.#problems);
+    return Object.assign(status, { isReady: isServing && isMember && this.#hasCaughtUp, isRemoved, reason });
+  }
+
+  metrics(): NodeCounters {
+    return countersOf(this.#parts, this.#loop.counts);
+  }
+
+  onEvent(listener: (event: NodeEvent) => void): () => void {
+    return this.#loop.events.subscribe(listener);
+  }
+
+  /**
+   * Like {@link ClusterNode.onEvent}, for the events of every batch of writes or reads: `entriesAppended`, `saved`,
+   * `commitAdvanced`, `applied` and `readConfirmed`.
+   */
+  onProgress(listener: (event: NodeEvent) => void): () => void {
+    return this.#loop.events.subscribe(listener, 'progress');
+  }
+
+  async close(options: CloseOptions = {}): Promise<void> {
+    const { drain, ...limit } = parseKnown(options, 'options', ['drain', 'timeoutMs', 'signal']);
+    parseCallOptions(limit);
+    this.#closed ??= this.#drain(drain).finally(() => this.#stop(this.ended.aborted ? 0 : drainMs));
+    await this.#awaitClosed(this.#closed, limit).finally(() => void this.#stop(0).catch(() => undefined));
+  }
+
+  async stop(options: Omit<CloseOptions, 'drain'> = {}): Promise<void> {
+    parseCallOptions(options);
+    await this.#awaitClosed(this.#stop(0), options);
+  }
+
+  #awaitClosed(closed: Promise<void>, { timeoutMs = closingMsDefault, signal }: CallOptions): Promise<void> {
+    const advice = 'check its disk. Its directory stays locked until the disk answers or the process ends';
+    return limitWait(
+      this.platform.clock,
+      closed,
+      { timeoutMs, signal },
+      { what: `closing ${this.id}`, effect: 'unknown', advice },
+    );
+  }
+
+  async #drain(drain: CloseOptions['drain']): Promise<void> {
+    if (this.ended.aborted) return;
+    const { lifecycle, driver, calls } = this.#parts;
+    const leaving = {
+      id: this.id,
+      clock: this.platform.clock,
+      transport: this.platform.transport,
+      driver,
+      calls,
+    };
+    lifecycle.state = 'stopping';
+    await handOver(leaving, transferMs);
+    await drain?.();
+    // Another node that is shutting down may have transferred the leadership to this node in the meantime.
+    await handOver(leaving, transferMs / 2);
+  }
+
+  #stop(drainMs: number): Promise<void> {
+    // The saved members are written beside the log, so they must be complete before its directory is unlocked.
+    this.#stopped ??= this.#addresses.close().then(() => this.#loop.close(drainMs));
+    this.#loop.stop();
+    return this.#stopped;
+  }
+
+  readonly #markCaughtUp = (): void => {
+    this.#hasCaughtUp = true;
+  };
+
+  #inWindow(command: Uint8Array, start: (command: Uint8Array) => Promise<LogIndex>): Promise<LogIndex> {
+    const bytes = this.#writes.isDelaying ? delayedCommands.copy(command) : command;
+    return this.#writes.run(() => start(bytes));
+  }
+
+  #deliver(command: Uint8Array, options: SubmitOptions): Promise<LogIndex> {
+    const { leader, divergence } = this;
+    // The caller would take the result from the wrong state.
+    if (divergence !== undefined) return Promise.reject(divergence);
+    if (leader === this.id) return this.#proposeSubmitted(command, options);
+    if (leader === undefined)
+      return Promise.reject(
+        this.ended.reason ?? this.#parts.calls.removal ?? new NotLeaderError('no leader is known', undefined),
+      );
+    const freesSpace = options.freesSpace === true;
+    // If this node is about to drop new entries, the caller would wait for the result in vain.
+    const refusal = freesSpace ? undefined : this.#parts.proposals.storageRefusal(command.length, true);
+    if (refusal !== undefined) return Promise.reject(refusal);
+    return this.peers.callFor(
+      readIndex,
+      leader,
+      freesSpace ? methods.submitFreeing : methods.submit,
+      command,
+      options,
+    );
+  }
+
+  #proposeForwarded(command: Uint8Array, options: SubmitOptions): Promise<Uint8Array> {
+    return this.#inWindow(command, (bytes) => this.#proposeSubmitted(bytes, options)).then(writeIndex);
+  }
+
+  async #proposeSubmitted(command: Uint8Array, options: SubmitOptions): Promise<LogIndex> {
+    if (this.divergence !== undefined)
+      throw new NotLeaderError(`the state of the leader ${this.id} has diverged`, undefined);
+    if (!this.isLeader) throw new NotLeaderError(`${this.id} is not the leader`, this.leader);
+    const { evaluate } = this.#options;
+    if (evaluate === undefined) return (await this.#parts.calls.propose(command, options)).index;
+    const error = { what: 'the proposal', effect: 'unknown', advice: 'it may still take effect' } as const;
+    // The signal may have been aborted while the command waited for its batch.
+    checkCall(error.what, options);
+    const evaluated = evaluate(command, options.freesSpace === true);
+    return (await limitWait(this.platform.clock, evaluated, options, error)).index;
+  }
+
+  #follow(event: NodeEvent['event']): void {
+    if (event.type === 'peerDown') this.#elections.peerDown(event.peer);
+    else if (event.type === 'peerUp') this.#elections.plan();
+    else if (event.type === 'membershipChanged') this.#addresses.setMembership(event.membership, event.index);
+    else if (
+      event.type === 'leaderChanged' ||
+      event.type === 'stateRepaired' ||
+      (event.type === 'stateDiverged' && event.differing.includes(this.id))
+    )
+      // Deferred, because events are reported in the middle of a step.
+      void Promise.resolve().then(() => this.#leaderChanged());
+  }
+
+  #leaderChanged(): void {
+    for (const task of [...this.#tasks.keys()]) this.#restartTask(task);
+    if (this.leader === undefined) return;
+    this.#retries.wake();
+    // Stale reads need one barrier after the start. Request it now, so that they work even if the quorum is lost before
+    // the first request. It is repeated until it succeeds, because a node that is not ready may get no request.
+    if (!this.#hasCaughtUp) this.ready().catch(() => undefined);
+  }
+
+  #restartTask(task: (signal: AbortSignal) => void): void {
+    this.#tasks.get(task)?.abort();
+    // A listener of this signal or of another task's may have stopped the task.
+    if (!this.#tasks.has(task)) return;
+    const run = this.isLeader && this.divergence === undefined ? new AbortController() : undefined;
+    this.#tasks.set(task, run);
+    if (run !== undefined) task(run.signal);
+  }
+}
+
+/**
+ * Returns a user's node with its internal members. It may come from a bundled copy of this package, so its class is not checked.
+ *
+ * @throws InvalidArgumentError when the value is not a node.
+ */
+export function internalsOf<Result>(node: ClusterNode<Result>): InternalNode<Result> {
+  return parseFunctions(node, 'node', ['read']) as InternalNode<Result>;
+}
+
+function writeIndex(index: LogIndex): Uint8Array {
+  indexWriter.clear();
+  indexWriter.varint(index);
+  return indexWriter.copy();
+}
+
+function readIndex(answer: Uint8Array): LogIndex {
+  return new ByteReader(answer).varint();
+}

@@ -1,0 +1,93 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { openNode } from '../index.js';
+import { openSystemNode, openSystemPlatform } from '../system.js';
+
+afterAll(cleanUp);
+const machine = {
+  apply: () => {},
+  snapshot: () => [],
+  restore: () => ({ write: () => {}, finish: () => {} }),
+};
+const exposed = { n1: 'ws://192.0.2.1:7000' };
+
+async function optionsOf(id: string) {
+  return { id, directory: join(await temporaryDirectory('node'), id), machine };
+}
+
+it.each<[object, string, RegExp]>([
+  [{ peers: exposed }, 'UNPROTECTED', /set token/],
+  [{ peers: exposed, token: undefined, tls: undefined }, 'UNPROTECTED', /set token/],
+  [{ peers: exposed, token: '' }, 'INVALID_ARGUMENT', /token/],
+  [{ peers: exposed, token: false }, 'INVALID_ARGUMENT', /token/],
+  [{ peers: exposed, token: null }, 'INVALID_ARGUMENT', /token/],
+  [{ peers: exposed, tls: false }, 'INVALID_ARGUMENT', /tls is false/],
+  [{ peers: exposed, tls: null }, 'INVALID_ARGUMENT', /tls is null/],
+  [{ peers: [{ id: 'n1', address: exposed.n1 }] }, 'INVALID_ARGUMENT', /a property for each node/],
+  [{ peers: new Map(Object.entries(exposed)) }, 'INVALID_ARGUMENT', /a property for each node/],
+  [{ peers: { ...exposed, n2: undefined } }, 'INVALID_ARGUMENT', /the address of n2 is undefined/],
+  [{ peers: { n2: exposed.n1 } }, 'INVALID_ARGUMENT', /no address for n1/],
+  [{ founders: ['n1'] }, 'INVALID_ARGUMENT', /"founders" in options is not known.*peers/],
+  [{ machine: undefined }, 'INVALID_ARGUMENT', /machine is undefined/],
+  [{ backupsKept: 3 }, 'INVALID_ARGUMENT', /no effect/],
+])('refuses %j before it creates the directory', async (wrong, code, message) => {
+  const options = await optionsOf('n1');
+  await expect(openSystemNode({ ...options, ...wrong })).rejects.toMatchObject({
+    code,
+    message: expect.stringMatching(message),
+  });
+  expect(existsSync(options.directory)).toBe(false);
+});
+
+it('takes undefined for the default', async () => {
+  const node = await openSystemNode({
+    ...(await optionsOf('n1')),
+    peers: undefined,
+    cluster: undefined,
+    join: undefined,
+    address: undefined,
+    listen: undefined,
+    engine: undefined,
+    onEvent: undefined,
+    limits: { commandBytesMax: undefined },
+  });
+  onTestFinished(() => node.close({ drain: undefined }));
+  expect(node.cluster).toBe('synod');
+  expect(await node.members.list({ timeoutMs: undefined })).toMatchObject([{ id: 'n1', role: 'voter' }]);
+});
+
+it('refuses the directory of another cluster or machine, and releases it', async () => {
+  const options = { ...(await optionsOf('n1')), machine: { ...machine, machineKind: 'orders' } };
+  const node = await openSystemNode(options);
+  await node.ready();
+  await node.close();
+  await expect(openSystemNode({ ...options, cluster: 'other' })).rejects.toThrow("set cluster: 'synod'");
+  await expect(openSystemNode({ ...options, machine: { ...machine, machineKind: 'users' } })).rejects.toThrow(
+    'orders',
+  );
+  await (await openSystemNode(options)).close();
+});
+
+it('grows by a node that openNode opens with the same peers', async () => {
+  const port = await reservePorts(2);
+  const peers = { n1: `ws://127.0.0.1:${port}`, n2: `ws://127.0.0.1:${port + 1}` };
+  const options = await optionsOf('n1');
+  const alone = await openSystemNode(options);
+  await alone.ready();
+  await alone.close();
+
+  const first = await openSystemNode({ ...options, peers });
+  onTestFinished(() => first.stop());
+  const { id, directory } = await optionsOf('n2');
+  const platform = await openSystemPlatform({ id, directory, listen: { port: port + 1 } });
+  const second = await openNode({ id, peers, platform, machine, electionTimeoutMs: 2000 });
+  onTestFinished(() => second.stop());
+  await expect
+    .poll(() => second.members.list())
+    .toEqual([
+      { id: 'n1', role: 'voter', address: peers.n1 },
+      { id: 'n2', role: 'voter', address: peers.n2 },
+    ]);
+});
