@@ -56,6 +56,11 @@ export class Applier<Result> {
   #long: LongCommand<Result> | undefined;
   /** Last index in the queue. */
   #queuedIndex: LogIndex = 0;
+  /**
+   * Index through which the queue is done, until the engine is told. It is below the applied index if a restored snapshot
+   * was newer than the one that the engine requested.
+   */
+  #unreportedIndex: LogIndex | undefined;
 
   constructor(deps: Dependencies<Result>, machine: CheckedStateMachine<Result>) {
     this.#deps = deps;
@@ -113,7 +118,7 @@ export class Applier<Result> {
       return false;
     const from = this.#applied.index + 1;
     const hasMore = this.#applySlice();
-    if (this.#applied.index >= from) this.#report(from, this.#applied.index);
+    this.#report(from);
     return hasMore;
   }
 
@@ -123,7 +128,9 @@ export class Applier<Result> {
     for (let item = this.#queue[0]; item !== undefined; item = this.#queue[0]) {
       if (item.type === 'install') {
         this.#queue.shift();
-        this.#restore(item.meta).catch((cause: unknown) => this.#deps.lifecycle.fail(cause));
+        // An earlier request may have restored this snapshot. The engine returns no entries until it learns that.
+        if (item.meta.index <= this.#applied.index) this.#unreportedIndex = item.meta.index;
+        else this.#restore(item.meta).catch((cause: unknown) => this.#deps.lifecycle.fail(cause));
         return false;
       }
       const { entries } = item;
@@ -134,6 +141,7 @@ export class Applier<Result> {
         left = this.#long === undefined ? left - 1 : 0;
         if (!this.#apply(entry, hasTime)) return this.#deps.lifecycle.isRunning;
         item.next++;
+        this.#unreportedIndex = entry.index;
         // The state machine has closed the node during the call.
         if (!this.#deps.lifecycle.isRunning) return false;
         // Check the time after every entry. All results of one time slice are in memory at once, and slow commands tend
@@ -150,7 +158,6 @@ export class Applier<Result> {
     if (entry.index <= this.#applied.index) {
       // The restored snapshot was newer than the requested one and already covers this entry.
       this.#deps.proposals.coveredBySnapshot(entry);
-      this.#deps.driver.step({ type: 'applied', through: entry.index });
       return true;
     }
     if (entry.kind === 'command') {
@@ -205,11 +212,15 @@ export class Applier<Result> {
     return step;
   }
 
-  /** Tells the engine and the other parts that the entries `from` to `to` were applied. */
-  #report(from: LogIndex, to: LogIndex): void {
+  /** Tells the engine how far the queue is done, and the other parts if the state has reached the index `from`. */
+  #report(from: LogIndex): void {
     const { events, driver, stateCheck, taker } = this.#deps;
-    events.emit({ type: 'applied', from, to });
+    const to = this.#unreportedIndex;
+    if (to === undefined) return;
+    this.#unreportedIndex = undefined;
     driver.step({ type: 'applied', through: to });
+    if (to < from) return;
+    events.emit({ type: 'applied', from, to });
     // Not `to`: a restored snapshot can be newer than the one that the engine requested.
     stateCheck.applied(this.#applied.index);
     taker.takeIfDue();
@@ -217,9 +228,7 @@ export class Applier<Result> {
 
   /** Restores the state machine from the stored snapshot, which may be newer than the requested one. */
   async #restore(meta: SnapshotMeta): Promise<void> {
-    const { driver, stateCheck, taker, divergence } = this.#deps;
-    // An earlier request has already restored this snapshot. The engine returns no entries until it learns that.
-    if (meta.index <= this.#applied.index) return driver.step({ type: 'applied', through: meta.index });
+    const { stateCheck, taker, divergence } = this.#deps;
     const from = this.#applied.index + 1;
     this.#applied.isRestoring = true;
     stateCheck.restoring();
@@ -230,6 +239,7 @@ export class Applier<Result> {
     this.#applied.membership = membership;
     stateCheck.restored(index);
     divergence.restored(index);
-    this.#report(from, meta.index);
+    this.#unreportedIndex = meta.index;
+    this.#report(from);
   }
 }

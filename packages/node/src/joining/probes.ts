@@ -16,7 +16,7 @@ import {
   isSynodError,
   type NodeId,
   type NodeStorage,
-  SynodError,
+  type SynodError,
   type Transport,
 } from '@synod/core';
 import { describeThrown, parseNodeId } from '@synod/core/toolkit';
@@ -91,7 +91,7 @@ export class Probes {
     const isMember = known.members.some((each) => each.id === id);
     const isGone = index !== undefined && index < known.index && !isMember;
     if (this.#reachesLeader && isGone && driver.status().isMembershipPending !== true)
-      throw new SynodError({ code: 'NODE_NOT_FOUND', message: describeRemoval(id) });
+      throw refused('NODE_NOT_FOUND', describeRemoval(id));
     const isHeard = !this.#reachesLeader || (joins && isMember);
     if (isHeard && !transport.connected().includes(id)) this.#addresses.introduce(id, parseUrls(urls, id));
     // Only the node with the smaller id connects, so the other one would never be told in a handshake.
@@ -99,7 +99,7 @@ export class Probes {
     if (wrongAddress !== undefined) throw refused(wrongAddress.code, wrongAddress.reason);
     if (receiver === undefined) return { ...known, running: this.#addresses.running() };
     if (receiver.id === this.#deps.id) return known;
-    throw new SynodError({ code: 'WRONG_NODE', message: `this is ${this.#deps.id}, not ${receiver.id}` });
+    throw refused('WRONG_NODE', `this is ${this.#deps.id}, not ${receiver.id}`);
   }
 
   /** Whether this node leads or is connected to its leader. It then learns all members and addresses from the log. */
@@ -122,7 +122,7 @@ export class Probes {
       incarnations.refusedBy(peer, { code: 'INCARNATION_LOST', reason });
       if (incarnations.admission.admitted) return;
       // This node ends before any handshake, so only the answer can tell the peer why.
-      throw new SynodError({ code: 'DATA_LOST', message: reason });
+      throw refused('DATA_LOST', reason);
     }
     // The only case in which another epoch stops a node: a founder on a wiped disk was not reached during its wait, and
     // has founded an empty cluster. If its real cluster works without it, both would accept writes.

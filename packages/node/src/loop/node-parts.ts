@@ -31,7 +31,7 @@ import { Repair } from '../storage-faults/repair.js';
 import { DiskSpaceWatch } from './disk-space-watch.js';
 import { LocalCalls } from './local-calls.js';
 import { PeerOutbox } from './peer-outbox.js';
-import { ProgressWatch, type SaveCounts } from './progress-watch.js';
+import { ProgressWatch, type Saves } from './progress-watch.js';
 import type { RecoveredNode } from './recovery.js';
 
 /** What the parts are made from, and the three things that they report to the loop. */
@@ -152,7 +152,7 @@ function createLoopParts<Result>(
 ) {
   const { storage, transport, clock } = platform;
   const { id, limits, tickMs, codec } = node;
-  const saves: SaveCounts = { inFlight: new Set(), completed: 0, entries: 0 };
+  const saves: Saves = { inFlight: new Set(), completed: 0, entries: 0 };
   const outbox = new PeerOutbox({ limits, codec, transport, driver });
   const diskSpace = new DiskSpaceWatch({
     id,

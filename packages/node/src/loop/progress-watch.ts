@@ -18,13 +18,13 @@ interface Dependencies {
   readonly storage: NodeStorage;
   readonly driver: EngineDriver;
   readonly applied: AppliedState;
-  readonly saves: Readonly<SaveCounts>;
+  readonly saves: Readonly<Saves>;
   readonly reads: Reads;
   readonly diskSpace: DiskSpaceWatch;
 }
 
-/** The saves of the log, as the loop counts them. */
-export interface SaveCounts {
+/** The saves of the log: those in flight, and the totals of those that are durable. The loop updates them. */
+export interface Saves {
   readonly inFlight: Set<DurableWrite>;
   completed: number;
   /** Number of entries in the completed saves. */

@@ -127,6 +127,26 @@ it('reports a member that asks to start with another disk, because that member e
   expect(refused).toEqual(['n2 INCARNATION_LOST']);
 });
 
+it.each(['start', 'join', 'probe'] as const)(
+  'refuses and reports a request to %s from another epoch',
+  async (type) => {
+    const { node, address } = await start('n1', {});
+    const refused: string[] = [];
+    node.onEvent(({ event }) => {
+      if (event.type === 'peerRefused') refused.push(`${event.peer} ${event.refusal.code}`);
+    });
+    const epoch = `1-${'a'.repeat(16)}`;
+    const sender = { id: 'n2', cluster: 'test', engine: 'raft', incarnation: 'e'.repeat(32), epoch } as const;
+    const request = { type, ...sender, urls: { peer: 'ws://127.0.0.1:1' }, joins: true, hasLeader: false };
+    await expect(node.platform.network?.askToJoin(address, request)).rejects.toMatchObject({
+      code: 'WRONG_EPOCH',
+      message: expect.stringContaining(`n2 belongs to epoch ${epoch}, but n1 to epoch ${node.epoch}`),
+    });
+    expect(refused).toEqual(['n2 WRONG_EPOCH']);
+    expect(await node.members.list()).toHaveLength(1);
+  },
+);
+
 it('adds no node by its own request if joining needs a prior addition', async () => {
   const { node, address } = await start('n1', {}, { joinNeedsAdd: true });
   await expect(start('n2', {}, { join: address })).rejects.toThrow('member add');
