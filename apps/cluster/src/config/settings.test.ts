@@ -241,11 +241,30 @@ describe('the generated files', async () => {
     new URL('../../../../packages/node/src/settings/table.ts', import.meta.url),
     'utf8',
   );
-  const descriptions = Object.fromEntries(
+  const comments: Record<string, string> = Object.fromEntries(
     [...source.matchAll(/^ {2}\/\*\*((?:(?!\*\/)[\s\S])+)\*\/\n {2}(\w+): /gm)].map(
       ([, comment = '', name]) => [name, comment.replaceAll(/\n\s*\*/g, '').trim()],
     ),
   );
+  const descriptions = Object.fromEntries(
+    Object.entries(comments).map(([name, comment]) => [name, comment.replace(/ @defaultValue .*/, '')]),
+  );
+  const defaultOf = (name: SettingName, program?: Program) => {
+    const value = parseSettings({}, 'program', program && { program })[name];
+    const text = String(typeof value === 'object' ? Object.values(value).join() : (value ?? ''));
+    return text === '' ? 'none' : `\`${text}\``;
+  };
+
+  it('state the real default of every option, for editors and the API reference', () => {
+    for (const name of namesOf('store')) {
+      const general = defaultOf(name);
+      const ofApplications = defaultOf(name, 'library');
+      const callers = name in settingTable.node ? '`open`, `embed` and `openSystemNode`' : '`embed`';
+      const expected =
+        general === ofApplications ? general : `${ofApplications} in ${callers}; otherwise ${general}`;
+      expect(comments[name]?.split(' @defaultValue ')[1], name).toBe(expected);
+    }
+  });
 
   it('have a description of every setting for the help', async () => {
     expect(Object.keys(descriptions)).toEqual(settingNames);
@@ -256,11 +275,6 @@ describe('the generated files', async () => {
 
   it('have a row of every setting in the reference', () => {
     const programs = { library: 'applications', node: '`synod node`', etcd: '`synod etcd`' };
-    const defaultOf = (name: SettingName, program?: Program) => {
-      const value = parseSettings({}, 'program', program && { program })[name];
-      const text = String(typeof value === 'object' ? Object.values(value).join() : (value ?? ''));
-      return text === '' ? 'none' : `\`${text}\``;
-    };
     const rowOf = (name: SettingName) => {
       const { range, needs, excludes } = settingTable.program[name];
       const flagOf = (other: string) => `\`${spellSetting(other as SettingName, 'node')}\``;

@@ -3,7 +3,7 @@
  * configuration file, the help, the reference and the names in advice are derived from it.
  *
  * The comment of a row is its description everywhere: editors show it on the option, and a test copies it into the help
- * and the reference. A default may depend only on rows above it.
+ * and the reference. That test also compares the default in the comment with the real one. A default may depend only on rows above it.
  */
 import { timerDelayMsMax } from '@synod/core/toolkit';
 import { type BaseSettings, boolean, choice, integer, jwt, list, matching, text } from './setting.js';
@@ -19,13 +19,17 @@ const ofTls = { ...asInEtcd, needs: ['cert', 'peerCert', 'autoTls', 'peerAutoTls
 
 /** Settings of every node, whatever its state machine. */
 export const nodeSettings = {
-  /** Consensus protocol. It cannot be changed later. */
+  /**
+   * Consensus protocol. It cannot be changed later.
+   * @defaultValue `raft`
+   */
   engine: choice(['raft', 'paxos']),
   /**
    * Time without a message from the leader after which an election starts, in milliseconds; each node waits between once
    * and twice this long. It must exceed the longest time for which the process blocks its event loop
    * by two heartbeats. When the leader's
    * process dies or closes its node, the election does not wait for this time. Use the same value on all nodes.
+   * @defaultValue `2000` in `open`, `embed` and `openSystemNode`; otherwise `500`
    */
   electionTimeoutMs: integer(500, [30, 600_000], {
     defaults: { library: 2000, etcd: ({ given }) => Math.max(400, 4 * (given.heartbeatMs ?? 0)) },
@@ -34,6 +38,7 @@ export const nodeSettings = {
   /**
    * Time between the leader's heartbeats in milliseconds, at most a third of the election timeout. The default is lowered
    * to fit a short election timeout.
+   * @defaultValue `250` in `open`, `embed` and `openSystemNode`; otherwise `100`
    */
   heartbeatMs: integer(
     ({ electionTimeoutMs }) => Math.min(100, Math.floor(electionTimeoutMs / 5)),
@@ -47,17 +52,35 @@ export const nodeSettings = {
       etcd: 'heartbeat-interval',
     },
   ),
-  /** Number of applied log entries between snapshots. */
+  /**
+   * Number of applied log entries between snapshots.
+   * @defaultValue `10000`
+   */
   snapshotEntries: integer(10_000, [1], { etcd: 'snapshot-count', etcdSyntax: 'count' }),
-  /** Growth of the log after which a snapshot is taken, in bytes, however few entries it has gained. */
+  /**
+   * Growth of the log after which a snapshot is taken, in bytes, however few entries it has gained.
+   * @defaultValue `16777216`
+   */
   snapshotBytes: integer(16 * mebibyte, [1]),
-  /** Number of log entries to keep although a snapshot covers them. They serve followers that are slightly behind. */
+  /**
+   * Number of log entries to keep although a snapshot covers them. They serve followers that are slightly behind.
+   * @defaultValue `5000`
+   */
   retainedEntries: integer(5000, [0], { etcd: 'snapshot-catchup-entries' }),
-  /** Directory to which this node writes backups at an interval. It belongs on another disk than the data. */
+  /**
+   * Directory to which this node writes backups at an interval. It belongs on another disk than the data.
+   * @defaultValue none
+   */
   backupDirectory: text('DIR'),
-  /** Time between two backups in the backup directory, in milliseconds. */
+  /**
+   * Time between two backups in the backup directory, in milliseconds.
+   * @defaultValue `3600000`
+   */
   backupIntervalMs: integer(3_600_000, [100, timerDelayMsMax], { needs: ['backupDirectory'] }),
-  /** Number of this node's backups to keep in the backup directory. Those from before a restore or recovery all stay. */
+  /**
+   * Number of this node's backups to keep in the backup directory. Those from before a restore or recovery all stay.
+   * @defaultValue `24`
+   */
   backupsKept: integer(24, [1], { needs: ['backupDirectory'] }),
 };
 
@@ -66,68 +89,133 @@ export const storeSettings = {
   /**
    * Size of the store with its history at which the alarm `NOSPACE` is raised, in bytes. 0 stands for 2 GiB, but for a
    * durable store in memory at most a quarter of the memory limit.
+   * @defaultValue `0`
    */
   quotaBytes: integer(0, [0], { etcd: 'quota-backend-bytes', etcdSyntax: 'quota' }),
-  /** Maximum size of a write request in bytes. */
+  /**
+   * Maximum size of a write request in bytes.
+   * @defaultValue `1572864`
+   */
   requestBytesMax: integer(1.5 * mebibyte, [64, 32 * mebibyte], { etcd: 'max-request-bytes' }),
-  /** Maximum length of each list in a transaction. */
+  /**
+   * Maximum length of each list in a transaction.
+   * @defaultValue `128`
+   */
   transactionOperationsMax: integer(128, [1, 4096], { etcd: 'max-txn-ops' }),
-  /** Whether only compaction discards history. Otherwise the latest 16 MiB are kept. Once on, it stays on in the cluster. */
+  /**
+   * Whether only compaction discards history. Otherwise the latest 16 MiB are kept. Once on, it stays on in the cluster.
+   * @defaultValue `false` in `embed`; otherwise `true`
+   */
   keepsHistory: boolean(true, offExceptInEtcd),
-  /** Compacts the history that is older than this many milliseconds; 0 for never. */
+  /**
+   * Compacts the history that is older than this many milliseconds; 0 for never.
+   * @defaultValue `0`
+   */
   autoCompactionMs: integer(0, [0]),
-  /** Compacts the history before the latest so many revisions; 0 for never. */
+  /**
+   * Compacts the history before the latest so many revisions; 0 for never.
+   * @defaultValue `0`
+   */
   autoCompactionRevisions: integer(0, [0]),
   /**
    * Time that the store allows for an election, in milliseconds. As in etcd, the shortest lease is 1.5 times this value,
    * and requests time out after twice this value plus 5 seconds. If the election timeout is set, that is the default.
+   * @defaultValue `2000` in `embed`; otherwise `500`
    */
   failoverMs: integer(({ electionTimeoutMs }) => electionTimeoutMs, [1, 600_000], {
     defaults: { node: failoverOfEtcd, etcd: failoverOfEtcd },
   }),
-  /** Time between progress notifications of an idle watch, in milliseconds. */
+  /**
+   * Time between progress notifications of an idle watch, in milliseconds.
+   * @defaultValue `1000` in `embed`; otherwise `600000`
+   */
   progressIntervalMs: integer(600_000, [1, timerDelayMsMax], {
     // A watch continues from its last notification, which must still be in the short history.
     defaults: { library: 1000 },
     etcd: 'watch-progress-notify-interval',
     etcdSyntax: 'duration',
   }),
-  /** Whether the leader stores how much of its TTL each lease has used, so that an election does not renew it. */
+  /**
+   * Whether the leader stores how much of its TTL each lease has used, so that an election does not renew it.
+   * @defaultValue `true`
+   */
   checkpointsLeases: boolean(true, { etcd: 'enable-lease-checkpoint' }),
-  /** Whether a diverged node raises the alarm `CORRUPT`, which stops the whole cluster. Otherwise it stops only itself. */
+  /**
+   * Whether a diverged node raises the alarm `CORRUPT`, which stops the whole cluster. Otherwise it stops only itself.
+   * @defaultValue `false` in `embed`; otherwise `true`
+   */
   corruptAlarm: boolean(true, offExceptInEtcd),
-  /** Whether the alarm `NOSPACE` is raised while the process is about to run out of memory. Not in `startEtcd`. */
+  /**
+   * Whether the alarm `NOSPACE` is raised while the process is about to run out of memory. Not in `startEtcd`.
+   * @defaultValue `false` in `embed`; otherwise `true`
+   */
   memoryAlarm: boolean(true, {
     // The memory may be the application's. One process must not stop the writes of all others for that.
     defaults: { library: false },
   }),
-  /** Whether the alarm `NOSPACE` ends by itself when there is space again. Otherwise it must be disarmed, as in etcd. */
+  /**
+   * Whether the alarm `NOSPACE` ends by itself when there is space again. Otherwise it must be disarmed, as in etcd.
+   * @defaultValue `true` in `embed`; otherwise `false`
+   */
   autoDisarm: boolean(false, { defaults: { library: true, node: true } }),
-  /** Whether a starting member compares its data with the other members' before it serves clients. */
+  /**
+   * Whether a starting member compares its data with the other members' before it serves clients.
+   * @defaultValue `false`
+   */
   checksAtStart: boolean(false, { etcd: 'initial-corrupt-check' }),
-  /** Whether `MemberAdd` refuses to add a voter while another voter is disconnected. */
+  /**
+   * Whether `MemberAdd` refuses to add a voter while another voter is disconnected.
+   * @defaultValue `true`
+   */
   strictReconfigCheck: boolean(true, asInEtcd),
-  /** Maximum number of learners up to which `MemberAdd` adds another. */
+  /**
+   * Maximum number of learners up to which `MemberAdd` adds another.
+   * @defaultValue `1`
+   */
   learnersMax: integer(1, [0], { etcd: 'max-learners' }),
-  /** Maximum number of client connections. Keep it below the limit on open files: the log needs some too. */
+  /**
+   * Maximum number of client connections. Keep it below the limit on open files: the log needs some too.
+   * @defaultValue `1000` in `embed`; otherwise `16384`
+   */
   connectionsMax: integer(16_384, [1], {
     ...ofClientPort,
     // The general default is high, because each etcd client and each JSON watch keeps a connection open.
     defaults: { library: 1000, node: 1024 },
   }),
-  /** Maximum number of open calls on one client connection. */
+  /**
+   * Maximum number of open calls on one client connection.
+   * @defaultValue `4294967295`
+   */
   streamsMax: integer(2 ** 32 - 1, [1, 2 ** 32 - 1], { ...ofClientPort, etcd: 'max-concurrent-streams' }),
-  /** Whether etcd's JSON gateway is served under `/v3`. */
+  /**
+   * Whether etcd's JSON gateway is served under `/v3`.
+   * @defaultValue `true`
+   */
   servesJson: boolean(true, { ...ofClientPort, etcd: 'enable-grpc-gateway' }),
-  /** The version of etcd that the server reports. Clients use it to select features. */
+  /**
+   * The version of etcd that the server reports. Clients use it to select features.
+   * @defaultValue `3.6.6`
+   */
   reportedVersion: matching('3.6.6', /^3\.[4-6]\.\d+$/, 'a version of etcd 3.4, 3.5 or 3.6, such as 3.5.24'),
-  /** Cost factor of password hashes. */
+  /**
+   * Cost factor of password hashes.
+   * @defaultValue `10`
+   */
   bcryptCost: integer(10, [4, 31], asInEtcd),
-  /** Time from the last use of a user's token to its expiry, in seconds. */
+  /**
+   * Time from the last use of a user's token to its expiry, in seconds.
+   * @defaultValue `300`
+   */
   authTokenTtlSeconds: integer(300, [1], { etcd: 'auth-token-ttl', excludes: 'jwt' }),
-  /** Signs the tokens of users with your own keys. They then expire at a fixed time after the login. */
+  /**
+   * Signs the tokens of users with your own keys. They then expire at a fixed time after the login.
+   * @defaultValue none
+   */
   jwt: jwt({ etcd: 'auth-token' }),
-  /** Whether the common name of a client certificate is used as the user name. */
+  /**
+   * Whether the common name of a client certificate is used as the user name.
+   * @defaultValue `false`
+   */
   commonNameAuth: boolean(false, { etcd: 'client-cert-auth', needs: ['clientCa'] }),
 };
 
