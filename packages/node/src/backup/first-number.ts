@@ -1,6 +1,6 @@
 /** Chooses the number from which a new epoch continues. */
 import { InvalidArgumentError, type LogIndex } from '@synod/core';
-import { warn } from '../system/node-warnings.js';
+import { emitWarning } from '@synod/core/toolkit';
 
 /** No cluster applies this many commands in a millisecond. The numbers stay below 2^52 until the year 2112. */
 const numbersPerMs = 1000;
@@ -21,7 +21,7 @@ export function firstNumberAfter(index: LogIndex, createdMs = 0): number {
       `${clock}, which gives the new epoch no number between ${index} and 2^52: correct the clock, or keep the revisions if they were raised by hand`,
     );
   if (Date.now() < createdMs)
-    warn(
+    emitWarning(
       `${clock}, but the backup is from ${new Date(createdMs).toISOString()}. If it was restored before, fencing tokens can be used again: correct the clock, and restore into another directory`,
     );
   return first;
