@@ -152,14 +152,16 @@ describe('installing a snapshot', () => {
     await settled();
     const proposal = engine.inputsOf('propose')[0]?.commands[0]?.proposal ?? 0;
     engine.emit({ snapshots: [{ type: 'install', meta: { index: 7, term: 2, membership } }] });
-    engine.emit({ committed: [{ ...command(8, 2), proposal }, command(9, 2), command(10, 2)] });
+    engine.emit({ committed: [{ ...command(8, 2), proposal }] });
     node.campaign();
     await expect(outcome).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+    engine.emit({ committed: [command(9, 2), command(10, 2)] });
+    node.campaign();
     await settled();
     expect(counter).toMatchObject({ total: 41, commands: 10 });
     expect(node.status().appliedIndex).toBe(10);
     // The engine returns further entries only after these reports.
-    expect(engine.inputsOf('applied').map(({ through }) => through)).toEqual([7, 8, 9, 10]);
+    expect(engine.inputsOf('applied').map(({ through }) => through)).toEqual([7, 8, 10]);
   });
 
   it('reports a snapshot as applied that it has already restored in place of an earlier one', async () => {
