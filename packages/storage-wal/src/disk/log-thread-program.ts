@@ -1,6 +1,7 @@
 /**
  * The code that runs on the log's thread. It answers each message with blocking calls, in order. It is a text, because
- * bundlers lose the files of workers, and add references to their own helpers to a function.
+ * bundlers lose the files of workers, and add references to their own helpers to a function. Its test checks the
+ * types, and defines `BlockingCalls` as {@link ThreadCalls} without promises.
  */
 import { missingFileCodes, outOfSpaceCodes } from '../errors.js';
 import type { Disk, FileStats } from './disk.js';
@@ -51,19 +52,24 @@ export type ThreadAnswer = readonly [value: unknown, error?: { readonly message:
 export const logThreadProgram = `
 const fs = process.getBuiltinModule('node:fs');
 const { MessageChannel, parentPort } = process.getBuiltinModule('node:worker_threads');
+if (parentPort === null) throw new Error('this program must run in a worker thread');
+/** @param {{ code: string }} error */
 const isOutOfSpace = (error) => ${JSON.stringify(outOfSpaceCodes)}.includes(error.code);
+/** @param {{ code: string }} error */
 const isMissing = (error) => ${JSON.stringify(missingFileCodes)}.includes(error.code);
 
 // This thread rarely collects garbage. A buffer that is transferred to a closed port is freed at once.
 const closedPort = new MessageChannel().port1;
 closedPort.close();
 
+/** @type {(bytes: Uint8Array, file: number, position: number) => void} */
 function writeAll(bytes, file, position) {
   // When the disk is nearly full, a write may store only some of the bytes.
   for (let written = 0; written < bytes.length; )
     written += fs.writeSync(file, bytes, written, bytes.length - written, position + written);
 }
 
+/** @type {(bytes: Uint8Array, file: number, position: number) => boolean} */
 function writeIfSpace(bytes, file, position) {
   try {
     writeAll(bytes, file, position);
@@ -74,6 +80,7 @@ function writeIfSpace(bytes, file, position) {
   }
 }
 
+/** @param {string} path */
 function statIfExists(path) {
   try {
     return calls.stat(path);
@@ -83,6 +90,7 @@ function statIfExists(path) {
   }
 }
 
+/** @type {BlockingCalls} */
 const calls = {
   open: (path, flags) => fs.openSync(path, flags, ${ownerOnly.file}),
   list: (path) => fs.readdirSync(path),
@@ -130,7 +138,7 @@ const calls = {
 
 parentPort.on('message', ([name, ...args]) => {
   try {
-    const value = calls[name](...args);
+    const value = Reflect.get(calls, name)(...args);
     parentPort.postMessage([value], value instanceof ArrayBuffer ? [value] : undefined);
   } catch (error) {
     parentPort.postMessage([undefined, { ...error, message: error.message }]);
