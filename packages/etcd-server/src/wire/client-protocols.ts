@@ -181,7 +181,8 @@ const ALPNProtocols = Buffer.from('\x08http/1.1\x02h2');
 function divertHttp2(server: http.Server, undecided: Set<Socket>, onHttp2: (socket: Socket) => void): void {
   const event = server instanceof tls.Server ? 'secureConnection' : 'connection';
   if (event === 'secureConnection') Object.assign(server, { ALPNProtocols });
-  const serveHttp1 = Reflect.get(http, '_connectionListener') as (this: http.Server, socket: Socket) => void;
+  // All HTTP and HTTPS servers share this listener. On a new server, it is the only one.
+  const [serveHttp1] = http.createServer().listeners('connection') as ((socket: Socket) => void)[];
   if (serveHttp1 === undefined)
     throw new SynodError({
       code: 'UNSUPPORTED',
