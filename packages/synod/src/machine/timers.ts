@@ -1,26 +1,31 @@
 /**
  * The timers of a machine. They are part of the replicated data, and fire on the leader.
  *
- * A timer has no caller who gives up, so one that blocks or crashes its leader would do the same to each successor. A
- * leader therefore commits an attempt before it fires timers that its predecessor may have fired. A successor that finds
- * the attempt postpones them. After that, each has attempts of its own, so that only the faulty one keeps backing off.
+ * If a timer's handler blocks or crashes the leader, the timer is still due on the next leader, and would stop that one
+ * too. To prevent this loop:
+ *
+ * 1. Before a leader fires timers that an earlier leader may have fired, it commits an *attempt*: a record of which timers
+ *    it is about to fire. It removes the record afterwards.
+ * 2. If a new leader finds such a record, the earlier leader failed during the attempt. The new leader counts a *loss* for
+ *    each of these timers, and postpones them with exponential backoff.
+ * 3. A timer with a loss is fired in a separate attempt, so only the faulty timer gets further losses.
  */
 import { Timetable } from '@synod/core/memory';
 import { encode } from '../state/codec.js';
 import { copyPlain } from '../state/plain-data.js';
 
-/** A timer that waits. */
+/** A timer that has been started and has not fired yet. */
 export interface TimerRecord {
   readonly name: string;
   readonly input: unknown;
   readonly dueMs: number;
   /** Number of times in a row that the handler has thrown or was missing. */
   readonly failures: number;
-  /** Present once the timer was postponed: the number of leaders that were lost during its attempts. */
+  /** Number of leaders that failed during an attempt to fire this timer. Absent until the timer is postponed. */
   readonly losses?: number;
 }
 
-/** The timers that a leader is firing: one that has losses, or all without losses that are due by some uptime. */
+/** The timers that a leader is about to fire: either one timer with losses, or all timers without losses that are due by `dueMs`. */
 type Attempt = { readonly id: string } | { readonly dueMs: number };
 
 interface Due {
@@ -38,17 +43,18 @@ export interface TimerData {
 /** Delay of a timer whose handler threw, in milliseconds. It doubles each time. */
 const retryMs = 100;
 const retryMsMax = 10_000;
-/** Delay after the first lost attempt, which may be a coincidence, and after later ones, where it doubles. In milliseconds. */
+/** Delay after the first loss, in milliseconds. It is short, because the leader may have failed for another reason. */
 const firstBackoffMs = 1000;
+/** Delay after the second loss, in milliseconds. It doubles with each further loss. */
 const backoffMs = 15_000;
 const backoffMsMax = 10 * 60_000;
-/** Longest delay of the other timers with the same handler, which may have the same fault. In milliseconds. */
+/** Other timers with the same handler may have the same fault, so they are postponed too, by at most this many milliseconds. */
 const siblingBackoffMsMax = 10_000;
 /** An earlier leader may have fired the timers that are due this soon after its last entry, in milliseconds. */
 const inheritedMs = 2000;
 
 /**
- * The timers of one working view. They fire by due time, then in the order in which they were started. The entries of
+ * The leader's queue of timers. They fire by due time, then in the order in which they were started. The entries of
  * cancelled and restarted timers stay in the heap until they reach its top, or make up more than half of it.
  */
 export class Timers {
@@ -91,13 +97,16 @@ export class Timers {
     this.#plan(id, timer.dueMs);
   }
 
-  /** Starts a timer again that has failed. */
+  /** Restarts a timer whose handler has failed, with exponential backoff. */
   retry(data: TimerData, id: string, { name, input, failures }: TimerRecord): void {
     const dueMs = data.uptimeMs + Math.min(retryMs * 2 ** failures, retryMsMax);
     this.set(data, id, { name, input, dueMs, failures: failures + 1 });
   }
 
-  /** Begins or ends an attempt, if the next timer needs that. The change must be committed before any handler runs. */
+  /**
+   * Records the attempt that the due timer needs, or removes a finished one. Returns whether `data` has changed. If so, the
+   * change must be committed before any handler runs.
+   */
   changeAttempt(data: TimerData, due: ReturnType<Timers['due']>): boolean {
     const { timerAttempt, uptimeMs } = data;
     if (due !== undefined) {
@@ -113,14 +122,14 @@ export class Timers {
     return true;
   }
 
-  /** Postpones the timers during whose attempt a leader was lost. Returns the delay for each name, in milliseconds. */
+  /** Postpones the timers of an earlier leader's unfinished attempt. Returns the delay for each handler's name, in milliseconds. */
   postponeLost(data: TimerData): ReadonlyMap<string, number> {
     const delays = new Map<string, number>();
     if (this.#lost.length === 0) return delays;
     const lost = new Set(this.#lost.splice(0));
     const { uptimeMs } = data;
     const soon = [...this.#current.values()].filter(({ atMs }) => atMs < uptimeMs + siblingBackoffMsMax);
-    // The lost timers are the first, and timers with the same delay keep their order.
+    // Sorted by due time, so that the timers of the attempt set the delays first, and equal delays keep the order.
     for (const { id } of soon.sort((one, other) => one.atMs - other.atMs)) {
       const timer = copyPlain(data.timers.get(id), 'the timer', -1) as TimerRecord;
       const losses = (timer.losses ?? 0) + Number(lost.has(id));
@@ -161,7 +170,7 @@ function backoffMsOf(losses: number): number {
 
 /** Returns the id of a timer. */
 export function timerId(name: string, input: unknown): string {
-  // The quotation mark alone is the encoding of a number.
+  // Strings skip the encoder. The empty one cannot, because a lone quotation mark is also the encoding of a number.
   if (typeof input === 'string' && input !== '') return `${name} "${input}`;
   return `${name} ${Buffer.from(encode(withSortedKeys(input))).toString('latin1')}`;
 }
