@@ -1,11 +1,11 @@
 /** In a real Prometheus, each alert must fire when its fault is caused and end when it is mended. Runs with SYNOD_LONG. */
 import * as fs from 'node:fs/promises';
-import * as net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { alertDefinitions, grafanaDashboard, prometheusRules } from '@synod/telemetry/monitoring';
 import {
   cleanUp,
   eventually,
+  FaultProxy,
   requireProgram,
   reserveAddress,
   reservePorts,
@@ -135,8 +135,8 @@ describe.runIf(process.env.SYNOD_LONG)('alerts of synod etcd (needs --long)', ()
     directory = await temporaryDirectory('alerts');
     const port = await reservePorts(22);
     const at = (offset: number) => `http://127.0.0.1:${port + offset}`;
-    const proxies = [0, 1].map((member) =>
-      faultyProxy(port + 20 + member, link).listen(port + 10 + member, '127.0.0.1'),
+    const proxies = await Promise.all(
+      [0, 1].map((member) => faultyProxy(at(20 + member), port + 10 + member, link)),
     );
     for (const member of [0, 1])
       new Program([
@@ -274,18 +274,20 @@ async function send(method: string, url: string, body = ''): Promise<string> {
 }
 
 /** Only chunks that are longer than a handshake are damaged, so that the nodes can reconnect. */
-function faultyProxy(port: number, link: { delayMs: number; flipsBits: boolean }): net.Server {
-  const forward = (from: net.Socket, to: net.Socket) => {
-    let written: Promise<unknown> = Promise.resolve();
-    from.on('error', () => {}).on('close', () => to.destroy());
-    from.on('data', (chunk: Buffer) => {
-      if (link.flipsBits && chunk.length > 700) chunk[500] = chunk.readUInt8(500) ^ 1;
-      written = Promise.all([written, sleep(link.delayMs)]).then(() => to.write(chunk));
-    });
-  };
-  return net.createServer({ noDelay: true }, (client) => {
-    const server = net.connect({ port, host: '127.0.0.1', noDelay: true });
-    forward(client, server);
-    forward(server, client);
+function faultyProxy(
+  url: string,
+  port: number,
+  link: { delayMs: number; flipsBits: boolean },
+): Promise<FaultProxy> {
+  return FaultProxy.start(url, {
+    port,
+    onConnection({ fromClient, fromServer }) {
+      for (const flow of [fromClient, fromServer]) {
+        flow.onChunk = (chunk) => {
+          flow.delayMs = link.delayMs;
+          if (link.flipsBits && chunk.length > 700) chunk[500] = chunk.readUInt8(500) ^ 1;
+        };
+      }
+    },
   });
 }

@@ -1,8 +1,12 @@
 // Compares load balancing strategies with five real nodes, one of which answers reads a second late and one is killed.
 
-import { once } from 'node:events';
-import * as net from 'node:net';
-import { cleanUp, reserveAddress, reservePorts, waitFor } from '@synod/testing/internal/processes';
+import {
+  cleanUp,
+  FaultProxy,
+  type ProxiedConnection,
+  reserveAddress,
+  waitFor,
+} from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClusterProcess, Program } from './cluster-process.js';
 
@@ -14,7 +18,7 @@ const reads = { 'round-robin': 120, 'peak-ewma': 2_400 };
 const readsBefore = 200;
 
 let cluster: ClusterProcess;
-let proxy: net.Server;
+let proxy: FaultProxy;
 let url: string;
 let killed: string;
 let slowId: string;
@@ -28,12 +32,8 @@ beforeAll(async () => {
   if (slow === undefined || other === undefined) throw new Error('too few nodes');
   killed = other.id;
   slowId = slow.id;
-  const proxyPort = await reservePorts();
-  proxy = delayingProxy(Number(new URL(slow.url).port));
-  await once(proxy.listen(proxyPort, '127.0.0.1'), 'listening');
-  const addresses = nodes.map(
-    (node) => `${node.id}=${node === slow ? `http://127.0.0.1:${proxyPort}` : node.url}`,
-  );
+  proxy = await FaultProxy.start(slow.url, { onConnection: delayReads });
+  const addresses = nodes.map((node) => `${node.id}=${node === slow ? proxy.url : node.url}`);
   const gateway = new Program([
     'gateway',
     '--nodes',
@@ -50,17 +50,11 @@ afterAll(async () => {
   await cleanUp();
 });
 
-/** Returns a TCP proxy that delays reads, but not the gateway's status requests. */
-function delayingProxy(port: number): net.Server {
-  return net.createServer({ noDelay: true }, (client) => {
-    const upstream = net.connect({ port, host: '127.0.0.1', noDelay: true });
-    client.on('error', () => {}).on('close', () => upstream.destroy());
-    upstream.on('error', () => {}).on('close', () => client.destroy());
-    client.on('data', (bytes) =>
-      setTimeout(() => upstream.write(bytes), bytes.includes('/v1/kv/') ? slowMs : 0),
-    );
-    upstream.pipe(client);
-  });
+/** Delays reads, but not the gateway's status requests. */
+function delayReads({ fromClient }: ProxiedConnection): void {
+  fromClient.onChunk = (chunk) => {
+    fromClient.delayMs = chunk.includes('/v1/kv/') ? slowMs : 0;
+  };
 }
 
 async function untilHealthy(count: number): Promise<void> {

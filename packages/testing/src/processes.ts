@@ -1,6 +1,6 @@
 /**
  * Support for tests of real processes: child processes, waiting for conditions, reserved ports, temporary directories,
- * and skipping tests whose requirements are missing. Node.js only.
+ * a proxy that injects faults, and skipping tests whose requirements are missing. Node.js only.
  * For Synod's own tests: it can change in any release.
  */
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
@@ -12,6 +12,8 @@ import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+
+export { FaultProxy, type ProxiedConnection } from './fault-proxy.js';
 
 /** Options of a {@link Subprocess}. */
 export interface SubprocessOptions {

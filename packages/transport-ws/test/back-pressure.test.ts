@@ -1,5 +1,5 @@
+import { FaultProxy } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
-import { NetworkProxy } from './network-proxy.js';
 import { bytesOf, closeNodes, nextTurn, portOf, startNode, type TestNode, untilUp } from './test-node.js';
 
 const kibibyte = 1024;
@@ -18,13 +18,13 @@ afterEach(async () => {
 });
 
 /** Node `a` with a peer `b` that can stop reading. */
-async function startBeforeStuckReader(): Promise<{ a: TestNode; b: TestNode; proxy: NetworkProxy }> {
+async function startBeforeStuckReader(): Promise<{ a: TestNode; b: TestNode; proxy: FaultProxy }> {
   const b = await startNode('b', {
     peers: { a: 'ws://127.0.0.1:1' },
     limits,
     heartbeatMs: 60_000,
   });
-  const proxy = await NetworkProxy.startBefore(portOf(b));
+  const proxy = await FaultProxy.start(`ws://127.0.0.1:${portOf(b)}`);
   cleanups.push(() => proxy.close());
   const a = await startNode('a', {
     peers: { b: proxy.url },
@@ -52,7 +52,7 @@ async function fill(a: TestNode, lane: 'protocol' | 'snapshot', payload: Uint8Ar
 describe('a peer that stops reading', () => {
   it('makes send return false, uses limited memory, and receives all accepted payloads once it reads again', async () => {
     const { a, b, proxy } = await startBeforeStuckReader();
-    proxy.pauseReading({ fromClient: true });
+    proxy.hold('fromClient');
     const payload = new Uint8Array(10 * kibibyte);
     let taken = (await fill(a, 'protocol', payload)) + (await fill(a, 'snapshot', payload));
     let refused = 0;
@@ -75,14 +75,14 @@ describe('a peer that stops reading', () => {
       'lane-full',
     ]);
     expect(a.recorder.events('dropped').length).toBeLessThan(20);
-    proxy.resumeReading();
+    proxy.release();
     await b.recorder.until(() => b.recorder.payloads.length === taken);
     expect(a.transport.send('b', bytesOf('room again'))).toBe(true);
   });
 
   it('does not block the protocol lane when the snapshot lane is full', async () => {
     const { a, b, proxy } = await startBeforeStuckReader();
-    proxy.pauseReading({ fromClient: true });
+    proxy.hold('fromClient');
     const bulk = await fill(a, 'snapshot', new Uint8Array(64 * kibibyte));
     expect(a.transport.send('b', bytesOf('bulk'), 'snapshot')).toBe(true);
     expect(a.transport.send('b', bytesOf('urgent'))).toBe(true);
@@ -92,7 +92,7 @@ describe('a peer that stops reading', () => {
     const [peer] = a.transport.stats().peers;
     expect(peer?.queuedBytes.protocol).toBe(0);
     expect(peer?.queuedBytes.snapshot).toBeGreaterThan(0);
-    proxy.resumeReading();
+    proxy.release();
     await b.recorder.until(() => b.recorder.payloads.length === bulk + 2);
     const order = b.recorder.payloads.map(({ text }) => text);
     expect(order.indexOf('urgent')).toBeLessThan(order.indexOf('bulk'));
@@ -100,7 +100,7 @@ describe('a peer that stops reading', () => {
 
   it('is disconnected after three silent periods, even while data is queued for it', async () => {
     const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, limits });
-    const proxy = await NetworkProxy.startBefore(portOf(b));
+    const proxy = await FaultProxy.start(`ws://127.0.0.1:${portOf(b)}`);
     cleanups.push(() => proxy.close());
     const a = await startNode('a', {
       peers: { b: proxy.url },
@@ -109,7 +109,7 @@ describe('a peer that stops reading', () => {
       heartbeatMs: 30,
     });
     await untilUp(a, 'b');
-    proxy.pauseReading({ fromClient: true, fromServer: true });
+    proxy.hold('both');
     while (a.transport.connected().length > 0) {
       while (a.transport.send('b', new Uint8Array(10 * kibibyte)));
       await nextTurn();
@@ -130,12 +130,12 @@ describe('a peer that stops reading', () => {
 describe('a slow peer', () => {
   it('stays connected while one large frame takes many heartbeat periods', async () => {
     const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, heartbeatMs: 40 });
-    const proxy = await NetworkProxy.startBefore(portOf(b));
+    const proxy = await FaultProxy.start(`ws://127.0.0.1:${portOf(b)}`);
     cleanups.push(() => proxy.close());
     const a = await startNode('a', { peers: { b: proxy.url }, heartbeatMs: 40 });
     await untilUp(a, 'b');
     await untilUp(b, 'a');
-    proxy.throttle(16 * kibibyte);
+    for (const flow of proxy.flows('fromClient')) flow.bytesPerMs = 16 * kibibyte;
     const startedAt = performance.now();
     a.transport.send('b', new Uint8Array(4 * mebibyte - 26), 'snapshot');
     await b.recorder.until(() => b.recorder.payloads.length === 1);
@@ -179,14 +179,14 @@ describe('ready()', () => {
       peers: { a: 'ws://127.0.0.1:1' },
       heartbeatMs: 60_000,
     });
-    const proxy = await NetworkProxy.startBefore(portOf(b));
+    const proxy = await FaultProxy.start(`ws://127.0.0.1:${portOf(b)}`);
     cleanups.push(() => proxy.close());
     const a = await startNode('a', { peers: { b: proxy.url }, heartbeatMs: 60_000 });
     expect(await a.transport.ready('nobody')).toBe(false);
     await untilUp(a, 'b');
     await untilUp(b, 'a');
     expect(await a.transport.ready('b')).toBe(true);
-    proxy.pauseReading({ fromClient: true });
+    proxy.hold('fromClient');
     const payload = new Uint8Array(mebibyte);
     let sent = 0;
     while (a.transport.send('b', payload)) sent++;
@@ -196,15 +196,15 @@ describe('ready()', () => {
     });
     await new Promise((resolve) => setTimeout(resolve, 20));
     expect(hasRoom).toBeUndefined();
-    proxy.resumeReading();
+    proxy.release();
     await ready;
     expect(hasRoom).toBe(true);
     expect(a.transport.send('b', payload)).toBe(true);
     await b.recorder.until(() => b.recorder.payloads.length === sent + 1);
-    proxy.pauseReading({ fromClient: true });
+    proxy.hold('fromClient');
     for (let refusals = 0; refusals < 50; await nextTurn()) if (!a.transport.send('b', payload)) refusals++;
     const lost = a.transport.ready('b');
-    proxy.resetConnections();
+    proxy.reset();
     expect(await lost).toBe(false);
   });
 });

@@ -1,10 +1,10 @@
 import { ByteWriter, SynodError } from '@synod/core';
 import { beginFrame, endFrame } from '@synod/integrity';
+import { FaultProxy } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type ExchangeItem, itemTag, writeItemHead } from '../src/calls/exchange-items.js';
 import { exchangeFrameKind } from '../src/connection/batch.js';
 import { ExchangeError } from '../src/index.js';
-import { NetworkProxy } from './network-proxy.js';
 import { RawPeer } from './raw-peer.js';
 import {
   bytesOf,
@@ -161,7 +161,7 @@ describe('a call', () => {
 
   it('fails with unknown effect when the connection is lost, and with no effect when there is none', async () => {
     const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' } });
-    const proxy = await NetworkProxy.startBefore(portOf(b));
+    const proxy = await FaultProxy.start(`ws://127.0.0.1:${portOf(b)}`);
     cleanups.push(() => proxy.close());
     const a = await startNode('a', {
       peers: { b: proxy.url },
@@ -173,7 +173,7 @@ describe('a call', () => {
       signal.addEventListener('abort', () => {
         gaveUp = signal.reason;
       });
-      proxy.resetConnections();
+      proxy.reset();
       return new Promise(() => {});
     });
     expect(await failureOf(a.transport.call('b', 'never', bytesOf('')))).toMatchObject({
@@ -325,12 +325,12 @@ describe('a peer that violates the protocol of calls', () => {
       limits: { frameBytesMax: 65536, callLaneBytesMax: 65536, socketBytesMax: 65536 },
       heartbeatMs: 60_000,
     });
-    const proxy = await NetworkProxy.startBefore(portOf(b));
+    const proxy = await FaultProxy.start(`ws://127.0.0.1:${portOf(b)}`);
     cleanups.push(() => proxy.close());
     const rawPeer = await RawPeer.connect(proxy.url);
     await rawPeer.completeHandshake();
     await untilUp(b, 'a');
-    proxy.pauseReading({ fromServer: true });
+    proxy.hold('fromServer');
     let id = 1;
     while (b.transport.connected().length > 0) {
       const calls = Array.from(

@@ -1,12 +1,11 @@
 import { createServer } from 'node:net';
 import { type Clock, Random } from '@synod/core';
 import { ManualClock } from '@synod/core/memory';
-import { reservePorts } from '@synod/testing/internal/processes';
+import { FaultProxy, reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { platformClock } from '../src/callbacks.js';
 import { sealHello } from '../src/handshake/handshake-frames.js';
 import { createWebSocketTransport, TransportListenError } from '../src/index.js';
-import { NetworkProxy } from './network-proxy.js';
 import { helloOfA, RawPeer } from './raw-peer.js';
 import {
   bytesOf,
@@ -117,10 +116,10 @@ describe('close', () => {
       peers: { a: 'ws://127.0.0.1:1' },
       clock: new ManualClock(),
     });
-    const proxy = await NetworkProxy.startBefore(portOf(b));
+    const proxy = await FaultProxy.start(`ws://127.0.0.1:${portOf(b)}`);
     const a = await startNode('a', { peers: { b: proxy.url }, clock });
     await untilUp(a, 'b');
-    proxy.dropData();
+    proxy.drop('both');
     const closing = a.transport.close();
     await nextTurn();
     clock.advance(1000);

@@ -1,11 +1,10 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { Clock } from '@synod/core';
-import { reservePorts } from '@synod/testing/internal/processes';
+import { FaultProxy, reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { platformClock } from '../src/callbacks.js';
 import { sealHello, sealWelcome } from '../src/handshake/handshake-frames.js';
-import { NetworkProxy } from './network-proxy.js';
 import { helloOfA, listenAsRawPeer } from './raw-peer.js';
 import {
   bytesOf,
@@ -28,9 +27,9 @@ afterEach(async () => {
 
 async function startPairOverProxy(
   heartbeatMs: number,
-): Promise<{ a: TestNode; b: TestNode; proxy: NetworkProxy }> {
+): Promise<{ a: TestNode; b: TestNode; proxy: FaultProxy }> {
   const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, heartbeatMs });
-  const proxy = await NetworkProxy.startBefore(portOf(b));
+  const proxy = await FaultProxy.start(`ws://127.0.0.1:${portOf(b)}`);
   cleanups.push(() => proxy.close());
   const a = await startNode('a', { peers: { b: proxy.url }, heartbeatMs });
   await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
@@ -125,7 +124,7 @@ describe('an unstable peer', () => {
 describe('a connection that breaks', () => {
   it('with a reset is replaced soon', async () => {
     const { a, b, proxy } = await startPairOverProxy(1000);
-    proxy.resetConnections();
+    proxy.reset();
     await untilDown(a, 'b');
     await b.recorder.until(() => b.recorder.all('peerUp').length === 2);
     await untilUp(a, 'b');
@@ -135,7 +134,7 @@ describe('a connection that breaks', () => {
 
   it('silently in both directions is closed by both sides after three heartbeat periods', async () => {
     const { a, b, proxy } = await startPairOverProxy(30);
-    proxy.dropData();
+    proxy.drop('both');
     await Promise.all([
       a.recorder.until(() => a.recorder.all('peerDown').length > 0),
       b.recorder.until(() => b.recorder.all('peerDown').length > 0),
@@ -151,10 +150,10 @@ describe('a connection that breaks', () => {
   });
 
   it('silently in one direction is closed by the side that receives nothing', async () => {
-    for (const direction of [{ fromClient: false }, { fromServer: false }]) {
+    for (const direction of ['fromServer', 'fromClient'] as const) {
       const { a, b, proxy } = await startPairOverProxy(30);
-      const silenced = direction.fromClient === false ? a : b;
-      proxy.dropData(direction);
+      const silenced = direction === 'fromServer' ? a : b;
+      proxy.drop(direction);
       await silenced.recorder.until(() => silenced.recorder.all('peerDown').length > 0);
       expect(silenced.recorder.all('peerDown')[0]?.reason).toBe('received nothing from the peer for 90 ms');
       await Promise.all([a.recorder.until(() => a.recorder.all('peerUp').length === 2), untilUp(b, 'a')]);
@@ -173,7 +172,11 @@ describe('a connection that breaks', () => {
 describe('a damaged frame', () => {
   it('is not delivered and closes its connection; the next connection works', async () => {
     const { a, b, proxy } = await startPairOverProxy(1000);
-    proxy.flipBit(100);
+    for (const flow of proxy.flows('fromClient')) {
+      flow.onChunk = (chunk) => {
+        if (chunk.length >= 100) chunk[chunk.length - 5] = chunk.readUInt8(chunk.length - 5) ^ 4;
+      };
+    }
     a.transport.send('b', bytesOf('x'.repeat(500)));
     await b.recorder.until(() => b.recorder.all('peerDown').length > 0);
     expect(b.recorder.events('damaged')).toMatchObject([{ peer: 'a' }]);

@@ -1,5 +1,5 @@
+import { FaultProxy } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
-import { NetworkProxy } from './network-proxy.js';
 import { bytesOf, closeNodes, nextTurn, portOf, startNode, startPair, untilUp } from './test-node.js';
 
 afterEach(closeNodes);
@@ -83,10 +83,11 @@ describe('payloads', () => {
 describe('masking', () => {
   it('is applied to what the connecting side sends', async () => {
     const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' } });
-    const proxy = await NetworkProxy.startBefore(portOf(b));
+    const proxy = await FaultProxy.start(`ws://127.0.0.1:${portOf(b)}`);
     const a = await startNode('a', { peers: { b: proxy.url } });
     await untilUp(a, 'b');
-    const wire = proxy.recordClientData();
+    const wire: Buffer[] = [];
+    for (const flow of proxy.flows('fromClient')) flow.onChunk = (chunk) => wire.push(Buffer.from(chunk));
     a.transport.send('b', bytesOf('GET /like-http'));
     await b.recorder.until(() => b.recorder.payloads.length === 1);
     expect(b.recorder.payloads[0]?.text).toBe('GET /like-http');

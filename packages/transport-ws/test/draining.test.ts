@@ -1,6 +1,6 @@
 import { ManualClock } from '@synod/core/memory';
+import { FaultProxy } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { NetworkProxy } from './network-proxy.js';
 import {
   bytesOf,
   closeNodes,
@@ -19,7 +19,7 @@ afterEach(closeNodes);
 async function startBehindProxy() {
   const clock = new ManualClock();
   const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, clock });
-  const proxy = await NetworkProxy.startBefore(portOf(b));
+  const proxy = await FaultProxy.start(`ws://127.0.0.1:${portOf(b)}`);
   onTestFinished(() => proxy.close());
   const a = await startNode('a', { peers: { b: proxy.url }, clock });
   await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
@@ -82,20 +82,20 @@ describe('close with drainMs', () => {
 
   it('waits for a slow peer, and meanwhile accepts no further messages', async () => {
     const { a, b, proxy, clock } = await startBehindProxy();
-    proxy.pauseReading({ fromClient: true });
+    proxy.hold('fromClient');
     const accepted = fillLanes(a, 'b');
     const closing = a.transport.close({ drainMs: 60_000 });
     await nextTurn();
     expect([a.transport.send('b', bytesOf('late')), await a.transport.ready('b')]).toEqual([false, false]);
     clock.advance(1500);
-    proxy.resumeReading();
+    proxy.release();
     expect(await closing).toEqual(allDelivered);
     expect(b.recorder.payloads).toHaveLength(accepted);
   });
 
   it('reports what a peer that stopped reading did not get', async () => {
     const { a, proxy, clock } = await startBehindProxy();
-    proxy.pauseReading({ fromClient: true });
+    proxy.hold('fromClient');
     const accepted = fillLanes(a, 'b');
     const closing = a.transport.close({ drainMs: 100 });
     for (const ms of [100, 500]) {

@@ -156,7 +156,7 @@ export function lostMessages(it: Define): void {
     const proxy = await fixture.proxy();
     const counters = fixture.connect([proxy.url]).keys<number>('lost/');
     await counters.get('n');
-    proxy.drops = 'replies';
+    proxy.dropUntilReset('fromServer');
     const putting = errorOf(counters.put('n', 1));
     await fixture.untilQueued('lost', 1);
     const reading = counters.get('n');
@@ -177,7 +177,7 @@ export function silentNetwork(it: Define): void {
   it('trap 2: a holder that is cut off is told before the next one starts', async (fixture) => {
     const proxy = await fixture.proxy();
     const holder = await fixture.connect([proxy.url]).lock('trap2', { ttlMs: 4000 });
-    proxy.drops = 'everything';
+    proxy.dropUntilReset('both');
     const next = await fixture.client.lock('trap2');
     expect(holder.signal.reason).toMatchObject({ code: 'SESSION_LOST' });
     expect(next.token).toBeGreaterThan(holder.token);
@@ -201,7 +201,7 @@ export function silentNetwork(it: Define): void {
     );
     const lock = await fixture.connect(urls).lock('trap13-lock', { ttlMs: 6000 });
     await eventually(() => expect(seen).toHaveLength(1));
-    proxy.drops = 'everything';
+    proxy.dropUntilReset('both');
     await numbers.put('n', 2);
     await fixture.connect(urls).keys('trap13/').put('n', 3);
     await Promise.all([sleep(6000), eventually(() => expect(seen).toHaveLength(3))]);
@@ -212,9 +212,9 @@ export function silentNetwork(it: Define): void {
     const proxy = await fixture.proxy();
     const mirror = await fixture.connect([proxy.url]).keys('idle/').mirror();
     // A slow first answer makes the client connect again, before the watch is idle.
-    const { connections } = proxy;
+    const { accepted } = proxy;
     await sleep(7000);
-    expect([mirror.isConnected, proxy.connections]).toEqual([true, connections]);
+    expect([mirror.isConnected, proxy.accepted]).toEqual([true, accepted]);
   });
 }
 
@@ -319,7 +319,7 @@ export function stoppingMembers(it: Define): void {
     const second = await fixture.proxy(1);
     const mirror = await fixture.connect([first.url, second.url]).keys('minority/').mirror();
     await Promise.all([target.stop(1), target.stop(2)]);
-    await eventually(() => expect([mirror.isConnected, second.connections > 0]).toEqual([false, true]));
+    await eventually(() => expect([mirror.isConnected, second.accepted > 0]).toEqual([false, true]));
     const refused = fixture.connect([first.url]).keys('minority/').put('a', 0, { timeoutMs: 300 });
     await expect(refused).rejects.toMatchObject({ code: 'TIMED_OUT' });
     first.close();

@@ -77,7 +77,7 @@ export function compaction(it: Define): void {
     const untilListed = (...addresses: string[]) =>
       eventually(() => expect(lists.at(-1)?.map(({ address }) => address)).toEqual(addresses));
     await untilListed('host:1', 'host:2');
-    proxy.drops = 'everything';
+    proxy.dropUntilReset('both');
     await dead.close();
     await fixture.untilQueued('trap9', 0);
     await fixture.compact();
@@ -93,7 +93,7 @@ export function compaction(it: Define): void {
     const waiting = cutOff.lock('trap15', { ttlMs: 60_000 });
     await fixture.untilQueued('trap15', 2);
     const mirror = await cutOff.keys('trap15/', 'text').mirror();
-    proxy.drops = 'everything';
+    proxy.dropUntilReset('both');
     await holder.release();
     const from = await client.keys('').revision();
     await fixture.compact(from);

@@ -1,7 +1,6 @@
 /** The stores that the client's suite runs on, and the faults that it puts between a client and a store. */
 
 import { once } from 'node:events';
-import * as net from 'node:net';
 import { type Client, type ClientOptions, connect } from '@synod/etcd-client';
 import {
   type Channel,
@@ -14,7 +13,7 @@ import {
   RpcError,
   status,
 } from '@synod/etcd-client/internal/wire';
-import { waitFor } from '@synod/testing/internal/processes';
+import { FaultProxy, waitFor } from '@synod/testing/internal/processes';
 import type { TestContext } from 'vitest';
 import { EtcdCluster, type ServerKind, untilReady } from '../../src/etcd-cluster.js';
 
@@ -98,8 +97,8 @@ export class Fixture {
     return client;
   }
 
-  async proxy(member = 0): Promise<TcpProxy> {
-    return await this.closing(new TcpProxy(this.target.urls[member] ?? '')).listen();
+  async proxy(member = 0): Promise<FaultProxy> {
+    return this.closing(await FaultProxy.start(this.target.urls[member] ?? ''));
   }
 
   /** Returns the keys under a prefix, without it, in the order of their creation. */
@@ -126,48 +125,6 @@ export class Fixture {
       revision: through ?? (await this.client.keys('').revision()),
       physical: true,
     });
-  }
-}
-
-/** A TCP proxy in front of one member. */
-export class TcpProxy {
-  url = '';
-  connections = 0;
-  /** What is discarded without closing the connection. */
-  drops: 'nothing' | 'replies' | 'everything' = 'nothing';
-  readonly #sockets = new Set<net.Socket>();
-  readonly #server: net.Server;
-
-  constructor(url: string) {
-    const { hostname: host, port } = new URL(url);
-    this.#server = net.createServer({ noDelay: true }, (near) => {
-      this.connections++;
-      const far = net.connect({ host, port: Number(port), noDelay: true });
-      near.on('data', (bytes) => this.drops === 'everything' || far.write(bytes));
-      far.on('data', (bytes) => this.drops !== 'nothing' || near.write(bytes));
-      for (const socket of [near, far]) {
-        this.#sockets.add(socket.on('error', () => {}));
-        socket.on('close', () => this.drops === 'everything' || [near.destroy(), far.destroy()]);
-      }
-    });
-  }
-
-  async listen(): Promise<this> {
-    await once(this.#server.listen(0, '127.0.0.1'), 'listening');
-    this.url = `http://127.0.0.1:${(this.#server.address() as net.AddressInfo).port}`;
-    return this;
-  }
-
-  /** Breaks all connections, and lets new ones work. */
-  reset(): void {
-    this.drops = 'nothing';
-    for (const socket of this.#sockets) socket.destroy();
-    this.#sockets.clear();
-  }
-
-  close(): void {
-    this.#server.close();
-    this.reset();
   }
 }
 

@@ -4,12 +4,11 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { Subprocess } from '@synod/testing/internal/processes';
+import { FaultProxy, Subprocess } from '@synod/testing/internal/processes';
 import { onTestFinished } from 'vitest';
 import type { EtcdCluster } from '../../src/etcd-cluster.js';
 import { steppedClock } from '../etcd/faulty-cluster.js';
 import type { Change } from '../etcd/observations.js';
-import { TcpProxy } from './target.js';
 
 /** An observation of a worker. A write without a revision has failed with the effect `none`. */
 export type Report =
@@ -30,7 +29,7 @@ export interface Worker {
   /** Its address in the registry. No other worker ever has it. */
   readonly address: string;
   readonly process: Subprocess;
-  readonly proxies: readonly TcpProxy[];
+  readonly proxies: readonly FaultProxy[];
   readonly clockFile: string;
   readonly reports: Report[];
 }
@@ -58,8 +57,8 @@ export class Workers {
       victim.process.signal('SIGSTOP');
       return () => victim.process.signal('SIGCONT');
     },
-    partition: async (victim) => drop('everything', victim),
-    lostReplies: async (victim) => drop('replies', victim),
+    partition: async (victim) => drop('both', victim),
+    lostReplies: async (victim) => drop('fromServer', victim),
     clockStep: async ({ clockFile }) => {
       await fs.writeFile(clockFile, String(randomInt(-dayMs, dayMs)));
       return () => fs.writeFile(clockFile, '0');
@@ -77,7 +76,7 @@ export class Workers {
     const { urls, directory } = this.#cluster;
     const name = `worker${this.all.length}`;
     const preferred = urls.splice(this.all.length % urls.length);
-    const proxies = await Promise.all([...preferred, ...urls].map((url) => new TcpProxy(url).listen()));
+    const proxies = await Promise.all([...preferred, ...urls].map((url) => FaultProxy.start(url)));
     const clockFile = path.join(directory, `${name}.clock`);
     await fs.writeFile(clockFile, String(clockOffsetMs));
     const endpoints = proxies.map(({ url }) => url).join();
@@ -113,8 +112,8 @@ async function stop(worker: Worker): Promise<void> {
   for (const proxy of worker.proxies) proxy.close();
 }
 
-function drop(what: TcpProxy['drops'], { proxies }: Worker): () => void {
-  for (const proxy of proxies) proxy.drops = what;
+function drop(direction: 'fromServer' | 'both', { proxies }: Worker): () => void {
+  for (const proxy of proxies) proxy.dropUntilReset(direction);
   return () => {
     for (const proxy of proxies) proxy.reset();
   };

@@ -3,27 +3,18 @@
  * direction delivers nothing, but its connections stay open, as with real packet loss.
  */
 
-import { once } from 'node:events';
-import * as net from 'node:net';
-import { reservePorts } from '@synod/testing/internal/processes';
+import { FaultProxy, type ProxiedConnection, reservePorts } from '@synod/testing/internal/processes';
 import type { MemberPlace } from '../../src/etcd-cluster.js';
-
-/** Maximum number of bytes that a proxy buffers for one direction before it stops reading. */
-const heldBytesMax = 16 * 1024 * 1024;
-
-interface Direction {
-  readonly flows: Set<Flow>;
-  isCut: boolean;
-}
 
 /** A network of proxies. */
 export class ProxiedNetwork {
   readonly #ids: readonly string[];
   readonly #delayMs: number;
-  readonly #directions = new Map<string, Direction>();
-  readonly #servers: net.Server[] = [];
-  readonly #sockets = new Set<net.Socket>();
-  readonly #ports = new Map<string, number>();
+  readonly #proxies: FaultProxy[] = [];
+  /** The node that opened each connection, and the one that accepted it. */
+  readonly #ends = new WeakMap<ProxiedConnection, { readonly from: string; readonly to: string }>();
+  readonly #cuts = new Set<string>();
+  readonly #ports = new Map<string, string>();
   readonly #ownPorts = new Map<string, number>();
   /** The members of etcd by peer URL. */
   readonly #senders = new Map<string, string>();
@@ -43,16 +34,10 @@ export class ProxiedNetwork {
     const network = new ProxiedNetwork(ids, delayMs);
     for (const id of ids) network.#ownPorts.set(id, await reservePorts());
     for (const from of ids) {
-      for (const to of ids) {
-        network.#directions.set(keyOf(from, to), { flows: new Set(), isCut: false });
+      for (const to of ids.filter((id) => id !== from)) {
+        const url = await network.#listen(to, (connection) => network.#assign(connection, from, to));
+        network.#ports.set(keyOf(from, to), new URL(url).port);
       }
-    }
-    for (const from of ids) {
-      for (const to of ids.filter((id) => id !== from))
-        network.#ports.set(
-          keyOf(from, to),
-          await network.#listen((near) => network.#connect(from, to, near)),
-        );
     }
     return network;
   }
@@ -61,7 +46,7 @@ export class ProxiedNetwork {
   route(place: MemberPlace): MemberPlace {
     const redirects = this.#ids
       .filter((to) => to !== place.name)
-      .map((to) => [this.#ownPorts.get(to), String(this.#ports.get(keyOf(place.name, to)))]);
+      .map((to) => [this.#ownPorts.get(to), this.#ports.get(keyOf(place.name, to))]);
     const env = {
       NODE_OPTIONS: `--import ${new URL('./redirected-ports.mjs', import.meta.url)}`,
       SYNOD_REDIRECTS: JSON.stringify(Object.fromEntries(redirects)),
@@ -76,14 +61,13 @@ export class ProxiedNetwork {
    */
   async routeEtcd(place: MemberPlace): Promise<MemberPlace> {
     const to = place.name;
-    const port = await this.#listen((near) =>
-      near.once('data', (head) => {
+    const peerUrl = await this.#listen(to, (connection) => {
+      connection.fromClient.onChunk = (head) => {
+        connection.fromClient.onChunk = undefined;
         const from = this.#senders.get(/^x-peerurls: (\S+)/im.exec(String(head))?.[1] ?? '') ?? to;
-        this.#connect(from, to, near);
-        near.emit('data', head);
-      }),
-    );
-    const peerUrl = `http://127.0.0.1:${port}`;
+        this.#assign(connection, from, to);
+      };
+    });
     this.#senders.set(peerUrl, to);
     return { ...place, peerUrl, peerListenUrl: `http://127.0.0.1:${this.#ownPorts.get(to)}` };
   }
@@ -100,112 +84,43 @@ export class ProxiedNetwork {
 
   /** Holds back everything that one node sends to another from now on. */
   cut(from: string, to: string): void {
-    const direction = this.#direction(from, to);
-    direction.isCut = true;
-    for (const flow of direction.flows) flow.hold();
+    if (!this.#ids.includes(from) || !this.#ids.includes(to))
+      throw new Error(`there is no link from ${from} to ${to}`);
+    this.#cuts.add(keyOf(from, to));
+    this.#applyCuts();
   }
 
   /** Restores all links. */
   heal(): void {
-    for (const direction of this.#directions.values()) {
-      direction.isCut = false;
-      for (const flow of direction.flows) flow.release();
-    }
+    this.#cuts.clear();
+    this.#applyCuts();
   }
 
   close(): void {
-    for (const server of this.#servers) server.close();
-    for (const socket of this.#sockets) socket.destroy();
+    for (const proxy of this.#proxies) proxy.close();
   }
 
-  /** Opens a proxy and returns its port. */
-  async #listen(onConnection: (near: net.Socket) => void): Promise<number> {
-    const server = net.createServer({ noDelay: true }, (near) => onConnection(near.on('error', () => {})));
-    server.listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    const address = server.address();
-    if (address === null || typeof address === 'string')
-      throw new Error('a proxy is not listening on a port');
-    this.#servers.push(server);
-    return address.port;
+  /** Opens a proxy in front of a node, and returns its URL. */
+  async #listen(to: string, onConnection: (connection: ProxiedConnection) => void): Promise<string> {
+    const proxy = await FaultProxy.start(`http://127.0.0.1:${this.#ownPorts.get(to)}`, { onConnection });
+    this.#proxies.push(proxy);
+    return proxy.url;
   }
 
-  #connect(from: string, to: string, near: net.Socket): void {
-    const far = net.connect({ host: '127.0.0.1', port: this.#ownPorts.get(to) ?? 0, noDelay: true });
-    for (const socket of [near, far]) {
-      this.#sockets.add(socket);
-      socket.on('error', () => {});
-      socket.on('close', () => this.#sockets.delete(socket));
+  #assign(connection: ProxiedConnection, from: string, to: string): void {
+    connection.fromClient.delayMs = this.#delayMs;
+    connection.fromServer.delayMs = this.#delayMs;
+    this.#ends.set(connection, { from, to });
+    this.#applyCuts();
+  }
+
+  #applyCuts(): void {
+    for (const connection of this.#proxies.flatMap((proxy) => proxy.connections)) {
+      const ends = this.#ends.get(connection);
+      if (ends === undefined) continue;
+      connection.fromClient.setHeld(this.#cuts.has(keyOf(ends.from, ends.to)));
+      connection.fromServer.setHeld(this.#cuts.has(keyOf(ends.to, ends.from)));
     }
-    this.#carry(this.#direction(from, to), near, far);
-    this.#carry(this.#direction(to, from), far, near);
-  }
-
-  #carry(direction: Direction, source: net.Socket, target: net.Socket): void {
-    const flow = new Flow(source, target, this.#delayMs, direction.isCut);
-    direction.flows.add(flow);
-    target.on('close', () => direction.flows.delete(flow));
-  }
-
-  #direction(from: string, to: string): Direction {
-    const direction = this.#directions.get(keyOf(from, to));
-    if (direction === undefined) throw new Error(`there is no link from ${from} to ${to}`);
-    return direction;
-  }
-}
-
-/** One direction of a connection. Forwards bytes in order after the delay, unless the direction is cut. */
-class Flow {
-  readonly #target: net.Socket;
-  readonly #source: net.Socket;
-  readonly #waiting: { readonly at: number; readonly bytes: Buffer | undefined }[] = [];
-  #heldBytes = 0;
-  #isHeld: boolean;
-  #timer: NodeJS.Timeout | undefined;
-
-  constructor(source: net.Socket, target: net.Socket, delayMs: number, isHeld: boolean) {
-    this.#source = source;
-    this.#target = target;
-    this.#isHeld = isHeld;
-    const put = (bytes: Buffer | undefined): void => {
-      this.#waiting.push({ at: performance.now() + delayMs, bytes });
-      this.#heldBytes += bytes?.length ?? 0;
-      if (this.#heldBytes > heldBytesMax) source.pause();
-      this.#deliver();
-    };
-    source.on('data', put);
-    source.on('end', () => put(undefined));
-    source.on('close', () => put(undefined));
-    target.on('close', () => {
-      clearTimeout(this.#timer);
-      source.destroy();
-    });
-  }
-
-  hold(): void {
-    this.#isHeld = true;
-  }
-
-  release(): void {
-    this.#isHeld = false;
-    this.#deliver();
-  }
-
-  #deliver(): void {
-    if (this.#isHeld || this.#target.destroyed) return;
-    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
-      const waitMs = next.at - performance.now();
-      if (waitMs > 0.2) {
-        clearTimeout(this.#timer);
-        this.#timer = setTimeout(() => this.#deliver(), waitMs);
-        return;
-      }
-      this.#waiting.shift();
-      if (next.bytes === undefined) this.#target.end();
-      else this.#target.write(next.bytes);
-      this.#heldBytes -= next.bytes?.length ?? 0;
-    }
-    if (this.#source.isPaused()) this.#source.resume();
   }
 }
 

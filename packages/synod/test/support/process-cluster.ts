@@ -1,10 +1,8 @@
 /** A cluster of real processes that run counting-node.mjs, each behind a proxy that can partition the network. */
-import { once } from 'node:events';
-import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, reservePorts, Subprocess, waitFor } from '@synod/testing/internal/processes';
+import { cleanUp, FaultProxy, reservePorts, Subprocess, waitFor } from '@synod/testing/internal/processes';
 
 /** A call as its process reported it. Times are in milliseconds. */
 export interface Call {
@@ -47,11 +45,9 @@ export class ProcessCluster {
   readonly #engine: string;
   readonly #options = new Map<string, { readonly address: string; readonly [name: string]: unknown }>();
   readonly #processes = new Map<string, NodeProcess>();
-  readonly #proxies: Server[] = [];
+  readonly #proxies = new Map<string, FaultProxy>();
   /** The nodes that opened connections, by local port. */
   readonly #origins = new Map<number | undefined, string>();
-  /** Sockets of the proxies, each with a function that returns whether its data is held back. */
-  readonly #sockets = new Map<Socket, () => boolean>();
   #isCut: (from: string | undefined, to: string | undefined) => boolean = () => false;
 
   constructor(directory: string, engine: string) {
@@ -131,8 +127,7 @@ export class ProcessCluster {
   /** Kills all processes, removes their data and closes the proxies. */
   async close(): Promise<void> {
     await cleanUp();
-    for (const proxy of this.#proxies) proxy.close();
-    for (const socket of this.#sockets.keys()) socket.destroy();
+    for (const proxy of this.#proxies.values()) proxy.close();
   }
 
   #receive(id: string, node: NodeProcess, line: Line): void {
@@ -152,17 +147,12 @@ export class ProcessCluster {
   async #configure(id: string, options: object): Promise<string> {
     const host = '127.0.0.1';
     const port = await reservePorts();
-    const proxyPort = await reservePorts();
-    const proxy = createServer({ noDelay: true }, (incoming) => {
-      const outgoing = connect({ host, port, noDelay: true });
-      const origin = () => this.#origins.get(incoming.remotePort);
-      this.#forward(incoming, outgoing, () => this.#isCut(origin(), id));
-      this.#forward(outgoing, incoming, () => this.#isCut(id, origin()));
-      this.#applyPartition();
+    const proxy = await FaultProxy.start(`ws://${host}:${port}`, {
+      port: await reservePorts(),
+      onConnection: () => this.#applyPartition(),
     });
-    this.#proxies.push(proxy);
-    await once(proxy.listen(proxyPort, host), 'listening');
-    const address = `ws://${host}:${proxyPort}`;
+    this.#proxies.set(id, proxy);
+    const address = proxy.url;
     const directory = join(this.#directory, id);
     this.#options.set(id, {
       ...options,
@@ -175,20 +165,13 @@ export class ProcessCluster {
     return address;
   }
 
-  #forward(source: Socket, target: Socket, isHeld: () => boolean): void {
-    this.#sockets.set(source, isHeld);
-    source.on('data', (bytes) => target.write(bytes));
-    source.on('error', () => undefined);
-    source.on('close', () => {
-      this.#sockets.delete(source);
-      target.end();
-    });
-  }
-
   #applyPartition(): void {
-    for (const [socket, isHeld] of this.#sockets) {
-      if (isHeld()) socket.pause();
-      else socket.resume();
+    for (const [id, proxy] of this.#proxies) {
+      for (const { clientPort, fromClient, fromServer } of proxy.connections) {
+        const origin = this.#origins.get(clientPort);
+        fromClient.setHeld(this.#isCut(origin, id));
+        fromServer.setHeld(this.#isCut(id, origin));
+      }
     }
   }
 
