@@ -301,7 +301,8 @@ async function checkTools() {
   await inPairs(examples, async (example) => {
     const { name } = example.manifest;
     await attempt(name, 'TypeScript', () => runAsTypeScript(example));
-    await attempt(name, 'tree shaking', () => tools.checkTreeShaking(example));
+    if (name === '@synod/integrity')
+      await attempt(name, 'tree shaking', () => tools.checkTreeShaking(example));
     await attempt(name, 'esbuild', () => tools.runWithEsbuild(example));
     for (const runtime of runtimes.filter((each) => tools.supports(each, name)))
       await attempt(name, runtime, () => tools.runWith(runtime, 'example.mjs', example));

@@ -75,34 +75,13 @@ export async function runWithEsbuild(example) {
   await runWith(process.execPath, 'bundle.mjs', example);
 }
 
-/** Checks that a bundler can drop all code of a package that is not used. */
-export async function checkTreeShaking({ consumer, manifest }) {
-  const folder = path.join(consumer, 'node_modules', manifest.name);
-  const ownFiles = {
-    name: 'own-files',
-    setup: ({ onResolve }) =>
-      onResolve({ filter: /./ }, ({ path: name, resolveDir, kind }) =>
-        // A file that is imported on demand does not run when the package is imported.
-        name.startsWith('.') && kind !== 'dynamic-import'
-          ? { path: path.join(resolveDir, name), sideEffects: true }
-          : { external: true },
-      ),
-  };
-  const files = Object.values(manifest.exports).flatMap((target) => target.default?.default ?? []);
-  const kept = await bundle(files.map((file) => `import '${file}';`).join(''), folder, [ownFiles]);
-  assert.equal(
-    kept.replace(/import[^"]*"[^"]*";/g, '').trim(),
-    '',
-    'this code runs when the package is imported',
-  );
-  if (manifest.name !== '@synod/integrity') return;
-  const { length } = gzipSync(await bundle("export { crc32c } from '@synod/integrity';", consumer));
-  assert.ok(length < 4000, `crc32c takes ${length} bytes gzipped: it must take less than 4000`);
-}
-
-async function bundle(contents, resolveDir, plugins = []) {
+/** Checks that a bundle with one function of `@synod/integrity` leaves out the rest of it and of `@synod/core`. */
+export async function checkTreeShaking({ consumer }) {
+  const stdin = { contents: "export { crc32c } from '@synod/integrity';", resolveDir: consumer };
   const options = { bundle: true, minify: true, format: 'esm', write: false, logLevel: 'silent' };
-  return (await build({ stdin: { contents, resolveDir }, plugins, ...options })).outputFiles[0].text;
+  const { outputFiles } = await build({ stdin, ...options });
+  const { length } = gzipSync(outputFiles[0].text);
+  assert.ok(length < 4000, `crc32c takes ${length} bytes gzipped: it must take less than 4000`);
 }
 
 /** Writes, for each example, a CommonJS file in TypeScript that imports the entry points of its package. Returns the files. */

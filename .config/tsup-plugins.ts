@@ -1,10 +1,10 @@
-// Build steps that make the published libraries start quickly, and work with bundlers and with Jest.
+// Build steps that make the published libraries start quickly, and work with Jest.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import type { Plugin as EsbuildPlugin } from 'esbuild';
 import type { Options } from 'tsup';
-import type { BindingName, Expression, Node } from 'typescript';
+import type { Node } from 'typescript';
 
 type Plugin = NonNullable<Options['plugins']>[number];
 
@@ -12,40 +12,6 @@ type Plugin = NonNullable<Options['plugins']>[number];
 const load = createRequire(`${process.cwd()}/`);
 const ts: typeof import('typescript') = load('typescript');
 const esbuild: typeof import('esbuild') = load('esbuild');
-
-/**
- * Marks the initializer of each top-level variable as free of side effects. `sideEffects: false` lets a bundler drop
- * only whole files, and the build joins many source files into one. Within a file, a bundler must keep every call
- * such as `createTables()`, and all that it refers to.
- */
-export const pureInitializers: Plugin = {
-  name: 'pure-initializers',
-  renderChunk(code, { path }) {
-    if (isProgram(code)) return undefined;
-    const { statements } = ts.createSourceFile(path, code, ts.ScriptTarget.ES2022, true);
-    const variables = statements
-      .filter(ts.isVariableStatement)
-      .flatMap((each) => each.declarationList.declarations);
-    let marked = '';
-    let copied = 0;
-    for (const { name, initializer } of variables) {
-      if (initializer === undefined || isPlainlyPure(initializer)) continue;
-      if (!ts.isIdentifier(name)) {
-        marked += code.slice(copied, name.getStart()) + withoutPattern(name, initializer);
-        copied = initializer.end;
-        continue;
-      }
-      // A class gets its name from the property, as it did from the variable.
-      const value = ts.isClassExpression(initializer)
-        ? `({ ${name.getText()}: ${initializer.getText()} }).${name.getText()}`
-        : `(${initializer.getText()})`;
-      // V8 compiles a `function` in parentheses at once, but would parse an arrow function twice.
-      marked += `${code.slice(copied, initializer.getStart())}/* @__PURE__ */ (function () { return ${value}; })()`;
-      copied = initializer.end;
-    }
-    return { code: marked + code.slice(copied) };
-  },
-};
 
 /**
  * Loads `ws` through a small CommonJS file, which `imports` in package.json names `#ws`. With the ES module of `ws`,
@@ -140,29 +106,6 @@ export const commonJsCopies: Plugin = {
   },
 };
 
-/** Destructuring can call getters and iterators, so it moves into a marked function too. */
-function withoutPattern(pattern: BindingName, value: Expression): string {
-  const namesIn = (name: BindingName): string[] =>
-    ts.isIdentifier(name)
-      ? [name.text]
-      : name.elements.flatMap((each) => ('name' in each ? namesIn(each.name) : []));
-  const names = namesIn(pattern);
-  const all = `${names[0]}$all`;
-  const body = `const ${pattern.getText()} = ${value.getText()}; return { ${names} };`;
-  const parts = names.map((name) => `${name} = /* @__PURE__ */ (() => ${all}.${name})()`);
-  return `${all} = /* @__PURE__ */ (() => { ${body} })(), ${parts.join(', ')}`;
-}
-
 function isProgram(code: string): boolean {
   return code.startsWith('#!');
-}
-
-function isPlainlyPure(value: Expression): boolean {
-  if (!ts.isClassExpression(value)) return ts.isLiteralExpression(value) || ts.isFunctionLike(value);
-  return value.members.every(
-    (member) =>
-      !ts.isClassStaticBlockDeclaration(member) &&
-      !(ts.isPropertyDeclaration(member) && member.getText().startsWith('static')) &&
-      !(member.name !== undefined && ts.isComputedPropertyName(member.name)),
-  );
 }
