@@ -75,6 +75,7 @@ function checkFile(file) {
     checkFileModes(file, source);
   if (file.startsWith('packages/node/src/') && !usesTheSystem.test(file)) checkUsesPlatform(file, source);
   if (match[1] === 'packages') {
+    checkOptionTypes(file, source);
     if (file === `packages/${match[2]}/src/index.ts`) checkEntryPoint(file, text);
     if (pure.includes(match[2]) || file.startsWith(pureFolder)) checkNoPromises(file, source);
   }
@@ -107,6 +108,20 @@ function checkMarkdown(file, text) {
 function checkParameterComments(file, text) {
   for (const { 1: name, index } of text.matchAll(/@param (\w+) - (?:(?:The|An?|Its) )?\1[.]$/gim))
     report(file, text.slice(0, index).split('\n').length, `@param ${name} only repeats the name: remove it`);
+}
+
+// With exactOptionalPropertyTypes, a caller can pass on an unset value only if the option's type includes `undefined`.
+function checkOptionTypes(file, source) {
+  const types = source.statements.filter((each) => /^[A-Z]\w*(Options|Limits)$/.test(each.name?.text));
+  for (const type of types)
+    visit(type, (node) => {
+      if (!ts.isPropertySignature(node) || node.questionToken === undefined) return true;
+      const isCredential = ['token', 'tls'].includes(node.name.text);
+      const choices = node.type.types ?? [node.type];
+      if (!isCredential && !choices.some((choice) => /^(undefined|unknown)$/.test(choice.getText())))
+        report(file, lineOf(source, node.getStart()), `add "| undefined" to the type of ${node.name.text}`);
+      return true;
+    });
 }
 
 function checkEntryPoint(file, text) {

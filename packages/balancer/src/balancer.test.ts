@@ -26,7 +26,7 @@ function picked(pick: ReturnType<Balancer['pick']>): Pick {
 
 describe('a pick without an available endpoint', () => {
   it('returns the reason: empty, drained, unavailable or excluded', () => {
-    const health = new EndpointHealth({ ejection: undefined, panicShare: 0 });
+    const health = new EndpointHealth({ ejection: false, panicShare: 0 });
     const balancer = leastRequest([], health);
     expect(balancer.pick(at(0))).toEqual({ type: 'none', reason: 'empty' });
     balancer.update([{ id: 'a', weight: 0 }]);
@@ -148,7 +148,7 @@ describe('health', () => {
   });
 
   it('excludes endpoints with share 0 at once, and does not affect the share of the others', () => {
-    const health = new EndpointHealth({ ejection: undefined, panicShare: 0 });
+    const health = new EndpointHealth({ ejection: false, panicShare: 0 });
     const balancer = leastRequest(['a', 'b'], health);
     expect(health.mark('a', false)).toBe(true);
     expect(health.mark('x', false)).toBe(false);
@@ -167,7 +167,7 @@ it('an endpoint that fails fast receives no more requests than one with a latenc
   const balancer = new Balancer({
     endpoints: [{ id: 'hole' }, { id: 'good' }],
     strategy: new LeastRequest({ random: new Random(1), failureMs: 1000 }),
-    health: undefined,
+    health: false,
   });
   const ends: { readonly atMs: number; readonly pick: Pick }[] = [];
   let fails = 0;

@@ -21,7 +21,7 @@ const strategyNames =
 /** Settings of {@link Balancer}. */
 export interface BalancerOptions<E extends Endpoint = Endpoint> {
   /** Initial set of endpoints. Default: empty. */
-  readonly endpoints?: readonly E[];
+  readonly endpoints?: readonly E[] | undefined;
   /**
    * Strategy that chooses the endpoint. Must not be shared with another balancer. Default: `AdaptiveRoundRobin` within
    * `PriorityTiers`.
@@ -29,9 +29,9 @@ export interface BalancerOptions<E extends Endpoint = Endpoint> {
   readonly strategy?: Strategy | undefined;
   /**
    * Decides on the health of the endpoints. Must not be shared with another balancer. Default: an
-   * `EndpointHealth` with its defaults. With `undefined`, all endpoints always count as healthy.
+   * `EndpointHealth` with its defaults. With `false`, all endpoints always count as healthy.
    */
-  readonly health?: Health | undefined;
+  readonly health?: Health | false | undefined;
 }
 
 const none = {
@@ -70,15 +70,15 @@ export class Balancer<E extends Endpoint = Endpoint> {
   constructor(options: BalancerOptions<E>) {
     const { endpoints = [] } = parseKnown(options, 'options', ['endpoints', 'strategy', 'health']);
     const { strategy = new PriorityTiers({ strategy: () => new AdaptiveRoundRobin() }) } = options;
-    const health = 'health' in options ? options.health : new EndpointHealth();
+    const { health = new EndpointHealth() } = options;
     if (typeof strategy !== 'object')
       throw new InvalidArgumentError(
         `strategy is ${describeValue(strategy)}: it must be an instance, such as new RoundRobin(), of a class of @synod/balancer: ${strategyNames}`,
       );
     parseFunctions(strategy, 'strategy', ['update', 'choose']);
-    if (health !== undefined) parseFunctions(health, 'health', ['update', 'advance']);
+    if (health !== false) parseFunctions(health, 'health', ['update', 'advance']);
     this.#strategy = strategy;
-    this.#health = health;
+    this.#health = health === false ? undefined : health;
     this.update(endpoints);
   }
 

@@ -14,9 +14,9 @@ export interface Endpoint {
    * Share of the requests relative to the weights of the other endpoints: {@link weightMin} to {@link weightMax}, or
    * 0 to drain the endpoint (no new picks). Default 1. Leave it out while the weight is unknown.
    */
-  readonly weight?: number;
+  readonly weight?: number | undefined;
   /** Tier, from 0 (preferred) to {@link priorityMax}. Default 0. Used by the default strategy and by `PriorityTiers`. */
-  readonly priority?: number;
+  readonly priority?: number | undefined;
 }
 
 /** Smallest weight of an endpoint that gets requests. */

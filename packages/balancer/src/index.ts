@@ -40,7 +40,7 @@ export { ActiveChecks, type ActiveChecksOptions } from './health/active-checks.j
 export { EndpointHealth, type EndpointHealthStatus } from './health/endpoint-health.js';
 export type { Health, HealthVerdicts } from './health/health.js';
 export type { EjectionOptions, EndpointHealthOptions, HealthEvent } from './health/health-settings.js';
-export type { SuccessRateSettings } from './health/outlier-arithmetic.js';
+export type { SuccessRateOptions } from './health/outlier-arithmetic.js';
 export type { SlowStartOptions } from './health/slow-start.js';
 export { PhiAccrualDetector } from './phi/phi-accrual-detector.js';
 export type { PhiOptions } from './phi/phi-options.js';

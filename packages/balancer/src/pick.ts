@@ -14,7 +14,7 @@ export interface PickContext {
    */
   readonly key?: string | number | undefined;
   /** Ids of endpoints that must not be picked, such as those that this request has already tried. */
-  readonly excluded?: readonly string[];
+  readonly excluded?: readonly string[] | undefined;
 }
 
 /** How a request ended. The same object can be reused for each request. */

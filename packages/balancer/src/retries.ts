@@ -14,14 +14,14 @@ import { checkDelay, checkTime, isNumber } from './value-checks.js';
 /** Settings of {@link RetryBudget}. */
 export interface RetryBudgetOptions {
   /** Number of retries that each request adds to the budget, 0 or more. Default 0.2. */
-  readonly retriesPerRequest?: number;
+  readonly retriesPerRequest?: number | undefined;
   /**
    * Number of retries per second that are always allowed, 0 or more, so that a client with few requests can retry at
    * all. Default 10.
    */
-  readonly freePerSecond?: number;
+  readonly freePerSecond?: number | undefined;
   /** Time after which unused retries expire, in milliseconds. Default 10,000. */
-  readonly windowMs?: number;
+  readonly windowMs?: number | undefined;
 }
 
 /** Number of time buckets into which the window is divided. The oldest bucket expires all at once. */
@@ -116,13 +116,13 @@ export interface HedgingOptions {
   /** Limits the number of hedges, so that requests to a slow fleet are not doubled. Use the same budget for retries. */
   readonly budget: RetryBudget;
   /** A hedge is sent when a request outlasts this quantile of recent latencies. Above 0 and below 1. Default 0.95. */
-  readonly quantile?: number;
+  readonly quantile?: number | undefined;
   /** Number of recent latencies from which the quantile is computed. Default 512. */
-  readonly samples?: number;
+  readonly samples?: number | undefined;
   /** Number of latencies required before the first hedge. Default 32. */
-  readonly samplesMin?: number;
+  readonly samplesMin?: number | undefined;
   /** Minimum delay before a hedge, in milliseconds, up to 2^31 - 1. Default 1. */
-  readonly waitMsMin?: number;
+  readonly waitMsMin?: number | undefined;
 }
 
 /** Number of new latencies after which the quantile is computed again. */

@@ -24,7 +24,7 @@ afterAll(async () => await server.stop());
 
 async function compare(run: FetchCase, options: BalancedFetchOptions = {}) {
   const expected = await observe(() => run(fetch, server.url), server);
-  const health = new EndpointHealth({ ejection: undefined });
+  const health = new EndpointHealth({ ejection: false });
   const balanced = balancedFetch([server.url], { ...options, health });
   expect(await observe(() => run(balanced, server.url), server)).toEqual(expected);
   await expect.poll(() => balanced.balancer.status()[0]?.inFlight).toBe(0);

@@ -18,7 +18,7 @@ afterEach(async () => {
 
 async function clientOf(count: number, options: BalancedFetchOptions = {}) {
   servers = await startServers(count);
-  const health = new EndpointHealth({ ejection: undefined });
+  const health = new EndpointHealth({ ejection: false });
   const strategy = new RoundRobin({ random: new Random(1) });
   const client = balancedFetch(
     servers.map(({ url }) => url),

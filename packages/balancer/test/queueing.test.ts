@@ -128,7 +128,7 @@ function simulate(scenario: Scenario, create: Create, requests: number) {
   const balancers = Array.from(
     { length: clients },
     (_, client) =>
-      new Balancer({ endpoints, strategy: create(new Random(`client ${client}`)), health: undefined }),
+      new Balancer({ endpoints, strategy: create(new Random(`client ${client}`)), health: false }),
   );
   const capacity = speeds.slice(blackHole ? 1 : 0).reduce((sum, speed) => sum + speed, 0) * workers;
   const idleAtMs = speeds.map(() => repeat(workers, 0));

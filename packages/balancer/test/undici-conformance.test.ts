@@ -31,7 +31,7 @@ describe.each(undicis)('undici %i', (_version, { Agent, fetch, pipeline, request
     const plain = new Agent();
     const expected = await observe(() => run(plain, server.url), server);
     await plain.destroy();
-    const health = new EndpointHealth({ ejection: undefined });
+    const health = new EndpointHealth({ ejection: false });
     const balanced = balance([server.url], { health });
     const agent = new Agent();
     expect(await observe(() => run(agent.compose(balanced), server.url), server)).toEqual(expected);

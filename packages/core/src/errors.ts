@@ -20,9 +20,9 @@ export interface SynodErrorInit {
   /** One sentence that says what was wrong and what would be right. */
   readonly message: string;
   /** Whether the operation may have taken effect. Default `none`. */
-  readonly effect?: Effect;
+  readonly effect?: Effect | undefined;
   /** Whether a later retry of the same request can succeed. Default `false`. */
-  readonly retryable?: boolean;
+  readonly retryable?: boolean | undefined;
   /** The error that caused this one. */
   readonly cause?: unknown;
 }

@@ -23,5 +23,6 @@ export { entryBytes, entryKinds } from './engine/entry.js';
 export { nextOrdinal, readNodeId, sameMembership } from './engine/membership.js';
 export { invariant, unreachable } from './errors.js';
 export { parseIncarnation, parseNodeId } from './ids.js';
+export * from './options.js';
 export * from './output.js';
 export { mixBits, naturalLogarithm } from './random.js';

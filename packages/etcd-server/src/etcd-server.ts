@@ -31,9 +31,9 @@ export interface EtcdServerOptions {
   /** The store. The server checks its own limits before it proposes a command. */
   readonly machine: KvStateMachine;
   /** Settings that differ from the defaults. */
-  readonly settings?: SettingOptions<StoreSettings>;
+  readonly settings?: SettingOptions<StoreSettings> | undefined;
   /** Names and peer URLs of members, for the time until they have published them. Default: none. */
-  readonly initialMembers?: readonly NamedMember[];
+  readonly initialMembers?: readonly NamedMember[] | undefined;
 }
 
 /** A running node with its store and etcd's services. */

@@ -11,7 +11,7 @@ export interface SliceOptions {
    * Set for work that builds a large result. Only a few such results are built at once, and responses have priority,
    * because the results of reads stay in memory until they are encoded.
    */
-  readonly builds?: 'read' | 'response';
+  readonly builds?: 'read' | 'response' | undefined;
 }
 
 /** Limits how much work of one kind is in progress. */

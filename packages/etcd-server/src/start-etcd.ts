@@ -28,9 +28,9 @@ import { nodeIdOf } from './members/member-addresses.js';
 /** Options of {@link startEtcd}. */
 export interface StartEtcdOptions extends SettingOptions<StoreSettings> {
   /** Number of nodes, 1 to 9. Default 1. */
-  readonly nodes?: number;
+  readonly nodes?: number | undefined;
   /** Client port of the first node; the others use the following ports. Default 0: any free ports. */
-  readonly port?: number;
+  readonly port?: number | undefined;
 }
 
 /** A running cluster. */

@@ -4,6 +4,7 @@ import { readdir } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { applicationOptionNames, settingTable } from '@synod/node/internal';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { openEmbeddedStore, openSharedStore } from '../src/host/embedded-store.js';
@@ -99,4 +100,23 @@ it('has one file for a process, and polls neither the port nor the directory', a
     await sleep(600);
     for (const spy of spies) expect(spy).not.toHaveBeenCalled();
   }, patience);
+});
+
+it('gives options that are undefined their defaults, so its client has the token of the port', async () => {
+  const options = await newOptions();
+  const names = [...applicationOptionNames, ...Object.keys(settingTable.store)];
+  await using store = await openSharedStore({
+    ...Object.fromEntries(names.map((name) => [name, undefined])),
+    ...options,
+    serve: {
+      ...options.serve,
+      token: 'a-secret-of-this-test',
+      host: undefined,
+      url: undefined,
+      tls: undefined,
+    },
+    client: { token: undefined, timeoutMs: undefined, onWarning: undefined },
+    monitoring: { url: undefined, record: undefined, traces: undefined },
+  });
+  expect(await store.client.keys('k/').get('a', { timeoutMs: 20_000.5, signal: undefined })).toBeUndefined();
 });

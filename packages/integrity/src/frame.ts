@@ -90,7 +90,7 @@ export interface FrameExpectation {
   /** Maximum size of a frame in bytes, including its header: 16 to 2^32 + 15. */
   readonly frameBytesMax: number;
   /** The salt with which the frames were sealed, 0 to 2^32 - 1. Default 0. */
-  readonly salt?: number;
+  readonly salt?: number | undefined;
 }
 
 /**

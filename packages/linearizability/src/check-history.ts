@@ -11,14 +11,14 @@ import { Transitions } from './transitions.js';
 /** Limits of a check. When a limit is reached, the verdict is `unknown`. */
 export interface CheckOptions {
   /** Approximate maximum number of operations to try, over all partitions, 1 or more. Default: no limit. */
-  readonly stepsMax?: number;
+  readonly stepsMax?: number | undefined;
   /**
    * Approximate maximum memory of all searches together, in bytes, 1 or more. When this limit is exceeded, the largest
    * search is abandoned and the others continue. Default 512 MiB.
    */
-  readonly memoryBytesMax?: number;
+  readonly memoryBytesMax?: number | undefined;
   /** Time limit, checked at least a few hundred times per second. Default: none. */
-  readonly timeLimit?: TimeLimit;
+  readonly timeLimit?: TimeLimit | undefined;
 }
 
 /** Time limit, on a clock that the caller supplies. */

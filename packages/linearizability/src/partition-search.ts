@@ -44,9 +44,9 @@ export interface SearchOptions {
    * The search succeeds once it has linearized the first `goal` completed operations, in the order of their responses.
    * Default: all completed operations.
    */
-  readonly goal?: number;
+  readonly goal?: number | undefined;
   /** Number of times that the search backtracks before it starts to look ahead, which is expensive. */
-  readonly backtracksBeforeLookAhead?: number;
+  readonly backtracksBeforeLookAhead?: number | undefined;
 }
 
 const defaultBacktracksBeforeLookAhead = 256;

@@ -36,7 +36,7 @@ export interface NodeTuning {
   /** Creates the engine in place of the node, so it must also apply the timing and `retainedEntries`. */
   createEngine?(start: EngineStart): ConsensusEngine<EngineMessage>;
   /** Codec of that engine's messages. */
-  readonly codec?: MessageCodec<EngineMessage>;
+  readonly codec?: MessageCodec<EngineMessage> | undefined;
 }
 
 /** The options that mean the same in {@link openNode}, `openSystemNode`, `open` and `embed`. */

@@ -5,7 +5,13 @@ import {
   type SharedSettings,
   type StartOptions,
 } from '@synod/core/engine-parts';
-import { entryDataBytesMax, parseChoice, parseInteger, resolveSizes } from '@synod/core/toolkit';
+import {
+  entryDataBytesMax,
+  parseChoice,
+  parseInteger,
+  type Resolved,
+  resolveSizes,
+} from '@synod/core/toolkit';
 
 /** Protocol timing and limits. The defaults suit a cluster on one site with ticks of 50 ms. */
 export interface RaftLimits extends SharedLimits {
@@ -14,11 +20,11 @@ export interface RaftLimits extends SharedLimits {
    * was partitioned raises the term of all others when it returns. Turn it off only to study the basic algorithm.
    * Default `true`.
    */
-  readonly preVote?: boolean;
+  readonly preVote?: boolean | undefined;
   /** Maximum bytes of entries in one append; a longer single entry is sent alone. Default 1 MiB. */
-  readonly appendBytesMax?: number;
+  readonly appendBytesMax?: number | undefined;
   /** Maximum number of unanswered appends to one follower. Default 64. */
-  readonly appendsInFlightMax?: number;
+  readonly appendsInFlightMax?: number | undefined;
 }
 
 /** Options of `createRaftEngine`. Only `id` and `members` are required. */
@@ -33,7 +39,7 @@ export const ownOptionNames: readonly (keyof RaftLimits)[] = [
 
 /** Validated limits with all defaults applied. */
 export type RaftSettings = SharedSettings &
-  Required<Pick<RaftLimits, 'preVote' | 'appendBytesMax' | 'appendsInFlightMax'>>;
+  Resolved<Pick<RaftLimits, 'preVote' | 'appendBytesMax' | 'appendsInFlightMax'>>;
 
 /**
  * Validates options and applies defaults.

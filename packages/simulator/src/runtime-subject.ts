@@ -194,9 +194,9 @@ export interface RuntimeSubject<
    */
   readonly engine: RuntimeEngine<Message> | EngineKind;
   /** A second engine, for the fault that starts a node with the wrong engine. Default: none. */
-  readonly otherEngine?: EngineKind;
+  readonly otherEngine?: EngineKind | undefined;
   /** Opens a node's storage. Default: the write-ahead log of `@synod/storage-wal`, with small limits. */
-  readonly storage?: OpenStorage;
+  readonly storage?: OpenStorage | undefined;
   /**
    * Creates the workload of one run.
    *

@@ -38,17 +38,17 @@ export interface SimulationOptions<
   /** The state machine, and what clients request. */
   readonly workload: NodeWorkload<Machine, Input, Output>;
   /** Opens a node's storage on its simulated disk. Default: the write-ahead log of `@synod/storage-wal`. */
-  readonly storage?: OpenStorage;
+  readonly storage?: OpenStorage | undefined;
   /** First and last seed. Default 1 to 20. */
-  readonly seeds?: readonly [first: number, last: number];
+  readonly seeds?: readonly [first: number, last: number] | undefined;
   /** Duration of each run's fault injection phase, in virtual seconds. Default: 5 to 30, drawn from the seed. */
-  readonly seconds?: number;
+  readonly seconds?: number | undefined;
   /** Faults that may be injected. Default: all. */
-  readonly faults?: readonly RuntimeFaultKind[];
+  readonly faults?: readonly RuntimeFaultKind[] | undefined;
   /** Whether a failing run is reduced to the faults that are needed to reproduce the failure. Default true. */
-  readonly shrinks?: boolean;
+  readonly shrinks?: boolean | undefined;
   /** Runs this script instead of seeds: `failure.script` of an earlier report, or its JSON. */
-  readonly script?: RuntimeScript | string;
+  readonly script?: RuntimeScript | string | undefined;
 }
 
 /** Result of a simulation. */
@@ -132,7 +132,7 @@ export function explainRuntime(run: RuntimeReport): string {
 /** Options of {@link shrinkRuntime}. */
 export interface ShrinkRuntimeOptions {
   /** Maximum number of runs. Default 100. */
-  readonly runsMax?: number;
+  readonly runsMax?: number | undefined;
   /** Kinds of faults in the short runs. Default: all. */
   readonly faults?: readonly RuntimeFaultKind[] | undefined;
 }

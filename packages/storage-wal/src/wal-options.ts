@@ -1,48 +1,48 @@
 /** Settings, limits and events of a storage. */
 import type { FileSystem, Incarnation } from '@synod/core';
-import { guarded, parseIncarnation, parseInteger } from '@synod/core/toolkit';
+import { guarded, parseIncarnation, parseInteger, type Resolved } from '@synod/core/toolkit';
 
 /** Limits and event listener of a storage; every field has a default. */
 export interface WalSettings {
   /**
    * Maximum length of a segment in bytes: 4 KiB to 1 GiB. Default 64 MiB. A batch that is longer gets its own segment.
    */
-  readonly segmentBytesMax?: number;
+  readonly segmentBytesMax?: number | undefined;
   /**
    * Length at which a pending batch accepts no more writes, in bytes: 1 KiB to 256 MiB. Default 4 MiB. Bounds the
    * latency by limiting how much one sync writes.
    */
-  readonly batchBytesMax?: number;
+  readonly batchBytesMax?: number | undefined;
   /** Maximum length of one write in bytes, as stored: 1 KiB to 1 GiB. Default 64 MiB. Longer writes are refused. */
-  readonly recordBytesMax?: number;
+  readonly recordBytesMax?: number | undefined;
   /**
    * Once the log has this many segments, the live entries are moved out of the oldest segment. Range: 1
    * to 1000. Default 4. Moved entries fill at most a quarter of each new segment.
    */
-  readonly segmentsBeforeMove?: number;
+  readonly segmentsBeforeMove?: number | undefined;
   /**
    * Number of zeros to preallocate at a time, in bytes: 0 (none) to 64 MiB. Default 1 MiB. Syncs within preallocated
    * space are faster, because the file system has no metadata to write. The zeros are cut off at a clean close.
    */
-  readonly preallocateBytes?: number;
+  readonly preallocateBytes?: number | undefined;
   /**
    * Disk space to reserve in the file `reserve`, in bytes: 0 (none) to 1 GiB. Default 4 MiB. It is released when the
    * disk is full, so that votes, pending writes and the snapshot that allows the log to shrink can still be stored.
    */
-  readonly reserveBytes?: number;
+  readonly reserveBytes?: number | undefined;
   /**
    * Number of bytes that the disk writes atomically, even if power fails: 1 to 4096. Default 512, the sector size of
    * disks. Used to distinguish a damaged last batch from a torn write. With 1, no atomicity is assumed, and almost any
    * damage to the last batch counts as a torn write.
    */
-  readonly sectorBytes?: number;
+  readonly sectorBytes?: number | undefined;
   /**
    * Number of snapshot bytes that one checksum covers, which is also the minimum length of a read: 512 bytes to 16 MiB.
    * Default 256 KiB.
    */
-  readonly snapshotChunkBytes?: number;
+  readonly snapshotChunkBytes?: number | undefined;
   /** Called for each event, synchronously during storage operations: it must return quickly. An exception causes a process warning. */
-  readonly onEvent?: (event: WalEvent) => void;
+  readonly onEvent?: ((event: WalEvent) => void) | undefined;
 }
 
 /** Options of {@link openWal}. */
@@ -78,7 +78,7 @@ export type WalEvent =
   | { readonly type: 'failed'; readonly error: Error };
 
 /** Settings with all defaults applied. */
-export interface WalLimits extends Required<Omit<WalSettings, 'onEvent'>> {
+export interface WalLimits extends Resolved<Omit<WalSettings, 'onEvent'>> {
   /** Calls the event listener, if there is one; never throws. */
   readonly emit: (event: WalEvent) => void;
 }

@@ -6,6 +6,7 @@ import { InvalidArgumentError } from '@synod/core';
 import {
   checkSignal,
   describeValue,
+  type Optional,
   parseInteger,
   parseKnown,
   parseTimeout,
@@ -35,7 +36,7 @@ export interface CallSettings {
 }
 
 /** Checks the options of a call. */
-export function parseCallOptions(options: Partial<CallSettings> = {}): CallSettings {
+export function parseCallOptions(options: Optional<CallSettings> = {}): CallSettings {
   const { timeoutMs = callTimeoutMs, signal, key } = parseKnown(options, 'options', callOptionNames);
   checkSignal(signal);
   if (key !== undefined) parseKey(key);
@@ -54,7 +55,7 @@ export interface WatchSettings {
  * @param others - Names of further options, which the caller checks.
  */
 export function parseWatchOptions(
-  options: Partial<WatchSettings>,
+  options: Optional<WatchSettings>,
   others: readonly string[] = [],
 ): WatchSettings {
   const { signal, staleMs = callTimeoutMs } = parseKnown(options, 'options', [

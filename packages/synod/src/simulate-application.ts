@@ -28,15 +28,15 @@ export interface SimulateApplicationOptions<Shared>
    * Creates what outlives the processes of one run, such as a fake of your database. Its methods may be asynchronous, but
    * must not let one process wait for a promise or run a callback of another.
    */
-  readonly shared?: () => Shared;
+  readonly shared?: (() => Shared) | undefined;
   /** Throws if something is wrong at the end of a run, when all processes have worked without faults for a while. */
-  readonly check?: (shared: Shared) => unknown;
+  readonly check?: ((shared: Shared) => unknown) | undefined;
   /** The longest time to live that the application uses, in milliseconds. Faults are drawn to outlast it. Default 10,000. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
   /** Runs the script from the error of an earlier simulation, instead of seeds. */
-  readonly script?: string;
+  readonly script?: string | undefined;
   /** Receives the log of each run, line by line: faults, holders, writes, warnings, and what the processes print. */
-  readonly log?: (line: string) => void;
+  readonly log?: ((line: string) => void) | undefined;
 }
 
 /** Result of a simulation without a failure. */

@@ -41,6 +41,12 @@ it('a node that other machines can reach needs a token for peers', async () => {
   const everywhere = { host: '0.0.0.0', port: 0 };
   const refusal = (remedy: string) => ({ code: 'UNPROTECTED', message: expect.stringContaining(remedy) });
   await expect(opened({ listen: everywhere })).rejects.toMatchObject(refusal('set token'));
+  for (const name of ['token', 'tls']) {
+    await expect(opened({ listen: everywhere, [name]: undefined })).rejects.toMatchObject(
+      refusal('set token'),
+    );
+    await expect(opened({ listen: everywhere, [name]: false })).rejects.toThrow(`${name} is false`);
+  }
   // A reverse proxy may publish a server on loopback.
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -60,7 +66,7 @@ it('peers and operators share the server of the application', async () => {
     id: 'n1',
     directory: join(directory, 'n1'),
     address,
-    listen: { server },
+    listen: { server, path: undefined },
     token,
   });
   const operators = await first.requestHandler({ token, path: '/ops' });

@@ -78,7 +78,7 @@ export interface RecordingRange {
 /** What a status contains in addition. */
 export interface StatusDetail {
   /** The addresses of the busiest clients. Default `true`. */
-  readonly withClients?: boolean;
+  readonly withClients?: boolean | undefined;
 }
 
 const optionNames: readonly (keyof ObserverOptions)[] = [

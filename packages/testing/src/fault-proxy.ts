@@ -13,9 +13,9 @@ export interface ProxiedConnection {
 /** Options of {@link FaultProxy.start}. */
 export interface FaultProxyOptions {
   /** The port on which the proxy listens. Default: a free one. */
-  readonly port?: number;
+  readonly port?: number | undefined;
   /** Sets the faults of each new connection, before it carries any data. */
-  readonly onConnection?: (connection: ProxiedConnection) => void;
+  readonly onConnection?: ((connection: ProxiedConnection) => void) | undefined;
 }
 
 type Direction = 'fromClient' | 'fromServer' | 'both';

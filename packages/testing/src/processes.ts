@@ -18,19 +18,19 @@ export { FaultProxy, type ProxiedConnection } from './fault-proxy.js';
 /** Options of a {@link Subprocess}. */
 export interface SubprocessOptions {
   /** Working directory. Default: that of this process. */
-  readonly cwd?: string | URL;
+  readonly cwd?: string | URL | undefined;
   /** User id. Default: that of this process. */
-  readonly uid?: number;
+  readonly uid?: number | undefined;
   /** Group id. Default: that of this process. */
-  readonly gid?: number;
+  readonly gid?: number | undefined;
   /** Additional environment variables. */
-  readonly env?: Readonly<Record<string, string | undefined>>;
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined;
   /** The whole standard input. Default: none. */
   readonly input?: string | Uint8Array | undefined;
   /** Whether standard input stays open, for writes to `child.stdin`. */
-  readonly keepsInputOpen?: boolean;
+  readonly keepsInputOpen?: boolean | undefined;
   /** Whether to copy its standard error to that of this process. */
-  readonly echoesErrors?: boolean;
+  readonly echoesErrors?: boolean | undefined;
   /** Maximum number of file descriptors. Default: the limit of this process. */
   readonly descriptorsMax?: number | undefined;
 }

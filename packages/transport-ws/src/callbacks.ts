@@ -12,6 +12,7 @@ import {
   CallbackGuard,
   emitWarning,
   guardHandler,
+  type Optional,
   parseFunction,
   parseKnown,
   parseObject,
@@ -21,9 +22,9 @@ import { ThrottledCounts, type TransportEvent } from './events.js';
 import { printable } from './handshake/handshake-frames.js';
 
 /** Callbacks of a transport. All are optional. Without `admit`, every peer that passes the handshake is accepted. */
-export interface TransportCallbacks extends Partial<TransportHandler> {
+export interface TransportCallbacks extends Optional<TransportHandler> {
   /** Called for each message, with a copy of its bytes that may be kept. `onPayload` saves the copy. */
-  onMessage?(from: NodeId, payload: Uint8Array<ArrayBuffer>): void;
+  readonly onMessage?: ((from: NodeId, payload: Uint8Array<ArrayBuffer>) => void) | undefined;
 }
 
 /** A call as passed to its handler. */

@@ -50,7 +50,7 @@ export interface CertificateAuthority extends KeyPair {
 /** Validity period of a certificate. */
 export interface Validity {
   /** Start of the period. Default: an hour ago, to tolerate clock differences. */
-  readonly notBefore?: Date;
+  readonly notBefore?: Date | undefined;
   /** Days from now until the certificate expires, at least 0. */
   readonly days: number;
 }
@@ -66,9 +66,9 @@ export interface CertificateOptions extends Validity {
   /** DNS names: node ids, and host names for a client port. May be empty. */
   readonly dnsNames: readonly string[];
   /** IP addresses, for a client port that clients reach by IP address. Default: none. */
-  readonly ipAddresses?: readonly string[];
+  readonly ipAddresses?: readonly string[] | undefined;
   /** Common name, 1 to 64 characters. Default: the first DNS name. */
-  readonly commonName?: string;
+  readonly commonName?: string | undefined;
 }
 
 const daysMax = 36_500;

@@ -33,10 +33,6 @@ export function createWebSocketTransport(options: WebSocketTransportOptions): We
     throw new InvalidArgumentError(
       'the transport cannot verify the certificates of clients of listen.server: set tls.mutual to false and use a token, or give the transport its own port',
     );
-  if ('token' in options && options.token === undefined)
-    throw new InvalidArgumentError(
-      'token is undefined, as when its environment variable is not set: set it, or omit the option to run without authentication',
-    );
   const keys = options.token === undefined ? undefined : parseTokens(options.token);
   return new SocketTransport(settings, options.peers, {
     afterTurn,

@@ -61,9 +61,21 @@ describe('options', () => {
     });
   }
 
-  it('do not take an unset token for the wish to run without one', () => {
-    const options = { ...good, token: undefined } as unknown as WebSocketTransportOptions;
-    expect(() => createWebSocketTransport(options)).toThrow('token is undefined');
+  it.each(['token', 'tls'])('do not take an unset %s for the wish to run without it', (name) => {
+    for (const value of [undefined, false, null])
+      expect(() => createWebSocketTransport({ ...good, [name]: value })).toThrow(`${name} is ${value}`);
+  });
+
+  it('that are undefined have their defaults', () => {
+    const settings = parseOptions({
+      ...good,
+      cluster: undefined,
+      listen: { port: 0, host: undefined, path: undefined },
+      limits: { frameBytesMax: undefined },
+      reconnect: { baseMs: undefined },
+    });
+    const { listen, limits, reconnect } = parseOptions(good);
+    expect(settings).toMatchObject({ cluster: 'synod', listen, limits, reconnect });
   });
 
   it('may list the node itself as a peer', () => {

@@ -5,6 +5,7 @@ import { type Clock, encodeUtf8, InvalidArgumentError, type NodeId, type Peers, 
 import {
   checkPeers,
   describeValue,
+  type Optional,
   parseArray,
   parseFunction,
   parseFunctions,
@@ -12,7 +13,9 @@ import {
   parseKnown,
   parseNodeId,
   parseTimeout,
+  type Resolved,
   timerDelayMsMax,
+  withoutUndefined,
 } from '@synod/core/toolkit';
 import { Callbacks, type CallHandler, platformClock } from './callbacks.js';
 import type { TransportEvent } from './events.js';
@@ -78,13 +81,13 @@ export const defaultTransportLimits: TransportLimits = {
 /** Address on which the transport listens. */
 export interface ListenOptions {
   /** Host name or address of this machine. Default `127.0.0.1`, which other machines cannot reach. */
-  readonly host?: string;
+  readonly host?: string | undefined;
   /** TCP port, 0 to 65535; 0 selects a free one. */
   readonly port: number;
   /** Further addresses to listen on, for a machine in several networks. Default: none. */
-  readonly additional?: readonly { readonly host: string; readonly port: number }[];
+  readonly additional?: readonly { readonly host: string; readonly port: number }[] | undefined;
   /** Path in this node's address, such as `/synod`. It is removed from the URLs that `onRequest` gets. Default: none. */
-  readonly path?: string;
+  readonly path?: string | undefined;
 }
 
 /** A path on the application's HTTP server, at which the transport accepts connections instead of on its own port. */
@@ -102,7 +105,7 @@ export interface SharedServerOptions {
 }
 
 /** Validated {@link ListenOptions} or {@link SharedServerOptions}. The path is empty or has no slash at its end. */
-type ListenSettings = (Required<ListenOptions> & { readonly server?: undefined }) | SharedServerOptions;
+type ListenSettings = (Resolved<ListenOptions> & { readonly server?: undefined }) | SharedServerOptions;
 
 /** Lets a scheduler limit the time that the HTTP requests of unauthenticated clients take from heartbeats. */
 export interface InputPacing {
@@ -120,9 +123,9 @@ export interface ReconnectOptions {
    * Longest wait after the first failure, in milliseconds. It doubles with each further failure. 1 to 2^31 - 1. Default
    * 50.
    */
-  readonly baseMs?: number;
+  readonly baseMs?: number | undefined;
   /** Longest wait after any number of failures, in milliseconds; at least `baseMs`. Default 2000. */
-  readonly delayMsMax?: number;
+  readonly delayMsMax?: number | undefined;
 }
 
 /**
@@ -141,14 +144,14 @@ export type HttpHandler = (
 /** Options of {@link createWebSocketTransport}. */
 export interface WebSocketTransportOptions {
   /** Name of the cluster, 1 to 128 bytes of UTF-8. Nodes of other clusters are refused. Default `synod`. */
-  readonly cluster?: string;
+  readonly cluster?: string | undefined;
   /** This node. */
   readonly id: NodeId;
   /**
    * Address on which the transport listens, or a path on the application's HTTP server. Default: this node's address in
    * `peers`, which must be a loopback address unless there is a `token` or `tls`.
    */
-  readonly listen?: ListenOptions | SharedServerOptions;
+  readonly listen?: ListenOptions | SharedServerOptions | undefined;
   /**
    * The address of each node by its id, such as `{ n1: 'ws://10.0.0.1:7000', n2: 'ws://10.0.0.2:7000/path' }`. Only listed
    * nodes may connect. Give all nodes the same record: a node's own entry is the default of `listen`, and may be missing
@@ -161,44 +164,47 @@ export interface WebSocketTransportOptions {
    * other. The secret itself is never sent. 16 to 1024 bytes of UTF-8. Use 32 random bytes in base64, because without
    * TLS an eavesdropper can guess tokens offline. If a list is given, the first token is used for proofs and all are
    * accepted. To change the token, configure all nodes with `[old, new]`, then all with `[new, old]`, then all with
-   * `[new]`. Default: none; then nodes that have a token are refused.
+   * `[new]`. Default: none; then nodes that have a token are refused. Omit the option for that: `undefined` is an error.
    */
   readonly token?: string | readonly string[];
-  /** Keys and certificates, for TLS between nodes. Default: none, and connections are not encrypted. */
+  /**
+   * Keys and certificates, for TLS between nodes. Default: none, and connections are not encrypted. Omit the option for
+   * that: `undefined` is an error.
+   */
   readonly tls?: TransportTls;
   /**
    * Source of the reconnection jitter, for reproducible runs. Nodes with equal sources still wait for different times.
    * Default: a randomly seeded source.
    */
-  readonly random?: Random;
+  readonly random?: Random | undefined;
   /** The clock. It must be monotonic, and must not throw. Default: the platform's clock. */
-  readonly clock?: Clock;
+  readonly clock?: Clock | undefined;
   /** Limits that differ from the defaults. */
-  readonly limits?: Partial<TransportLimits>;
+  readonly limits?: Optional<TransportLimits> | undefined;
   /**
    * Milliseconds between heartbeats on an idle connection. A peer that was silent for three periods is considered dead.
    * Nodes may differ: each sends heartbeats as often as its peer needs them. 1 to 2^31 - 1. Default 1000.
    */
-  readonly heartbeatMs?: number;
+  readonly heartbeatMs?: number | undefined;
   /** Backoff between attempts to connect to a peer. */
-  readonly reconnect?: ReconnectOptions;
+  readonly reconnect?: ReconnectOptions | undefined;
   /** Answers HTTP requests. If it throws or rejects, the status is 500. Default: every request gets status 426. */
-  readonly onRequest?: HttpHandler;
+  readonly onRequest?: HttpHandler | undefined;
   /**
    * Paces the HTTP input on the transport's own port. Default: it is parsed as it arrives, and a connection that pipelines
    * requests is closed.
    */
-  readonly pacing?: InputPacing;
+  readonly pacing?: InputPacing | undefined;
   /** Called with each event, for logs and metrics. Must not call the transport. */
-  readonly onEvent?: (event: TransportEvent) => void;
+  readonly onEvent?: ((event: TransportEvent) => void) | undefined;
 }
 
 /** Validated options with all defaults filled in. */
 export interface TransportSettings
-  extends Required<Pick<WebSocketTransportOptions, 'cluster' | 'id' | 'random' | 'clock' | 'heartbeatMs'>> {
+  extends Resolved<Pick<WebSocketTransportOptions, 'cluster' | 'id' | 'random' | 'clock' | 'heartbeatMs'>> {
   readonly listen: ListenSettings;
   readonly limits: TransportLimits;
-  readonly reconnect: Required<ReconnectOptions>;
+  readonly reconnect: Resolved<ReconnectOptions>;
   readonly onRequest: HttpHandler | undefined;
   readonly pacing: InputPacing | undefined;
   /** Receives the events. Never throws. */
@@ -230,6 +236,7 @@ const bytesMax = 2 ** 30;
  */
 export function parseOptions(options: WebSocketTransportOptions): TransportSettings {
   parseKnown(options, 'options', [...portableOptionNames, 'listen', 'token', 'tls', 'onRequest', 'pacing']);
+  checkCredentialsAreSet(options);
   const { cluster = 'synod', clock = platformClock, listen, reconnect = {}, limits = {} } = options;
   const callbacks = new Callbacks(options.onEvent);
   parseKnown(reconnect, 'reconnect', ['baseMs', 'delayMsMax']);
@@ -278,6 +285,15 @@ export function parsePeers(
     addresses.set(id, parseAddress(id, address, requiresTls));
   if (self !== undefined) addresses.delete(self);
   return addresses;
+}
+
+/** Credentials have no default that `undefined` could mean: one that is unset by mistake must not open a port. */
+function checkCredentialsAreSet(options: WebSocketTransportOptions): void {
+  for (const name of ['token', 'tls'] as const)
+    if (name in options && !options[name])
+      throw new InvalidArgumentError(
+        `${name} is ${describeValue(options[name])}, as when its environment variable is not set: set it, or omit the option to run without it`,
+      );
 }
 
 /** Returns the default of the option `listen`. */
@@ -355,10 +371,8 @@ function parseCluster(cluster: string): string {
   );
 }
 
-function parseLimits(given: Partial<TransportLimits>): TransportLimits {
-  // An option that is `undefined` gets its default.
-  const defined = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
-  const limits: TransportLimits = { ...defaultTransportLimits, ...defined };
+function parseLimits(given: Optional<TransportLimits>): TransportLimits {
+  const limits: TransportLimits = { ...defaultTransportLimits, ...withoutUndefined(given) };
   const { frameBytesMax, protocolLaneBytesMax, snapshotLaneBytesMax } = limits;
   parseInteger(frameBytesMax, 'limits.frameBytesMax', handshakeFrameBytesMax, bytesMax);
   parseInteger(protocolLaneBytesMax, 'limits.protocolLaneBytesMax', frameBytesMax, bytesMax);

@@ -28,7 +28,7 @@ export interface CloseOptions {
    * milliseconds. Peers are notified, and neither side starts new calls meanwhile. Handlers whose callers have given up
    * are not awaited. 0 to 2^31 - 1. Default 0.
    */
-  readonly drainMs?: number;
+  readonly drainMs?: number | undefined;
 }
 
 /** What a graceful close could not deliver. */
@@ -45,9 +45,9 @@ export interface CloseReport {
 /** Time limit and abort signal of {@link WebSocketTransport.waitForPeer}. */
 export interface WaitOptions {
   /** Milliseconds until the wait fails, rounded up. 1 to 2^31 - 1. Default 30000. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Cancels the wait when aborted. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A {@link Transport} over WebSocket, with calls. Created by {@link createWebSocketTransport}. */

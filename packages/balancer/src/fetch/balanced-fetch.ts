@@ -172,7 +172,7 @@ function admitRetry(
   if (untried.length === 0) return false;
   if (last.type === 'error' && last.wasNeverSent) return true;
   if (servers.some(({ endpoint, share }) => share === 0 && endpoint.id === tried.at(-1))) {
-    const suspects = new Set(health.suspects?.());
+    const suspects = new Set(health === false ? [] : health.suspects?.());
     if (untried.some(({ endpoint, share }) => share > 0 && !suspects.has(endpoint.id))) return true;
     // The others may have recovered since they were ejected. Only one such retry is free, in case all are overloaded.
     if (last.type === 'error' && tried.length === 1 && untried.every(({ share }) => share === 0)) return true;

@@ -12,9 +12,9 @@ export interface Server extends Omit<Endpoint, 'id'> {
    */
   readonly url: string | URL;
   /** Unique name within the set. Default: the address. */
-  readonly id?: string;
+  readonly id?: string | undefined;
   /** Ignored. Service discovery reports it beside `url`. */
-  readonly address?: string;
+  readonly address?: string | undefined;
   /** Ignored. Service discovery reports it beside `url`. */
   readonly metadata?: unknown;
 }

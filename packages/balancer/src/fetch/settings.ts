@@ -9,6 +9,7 @@ import {
   parseFunctions,
   parseKnown,
   parseTimeout,
+  type Resolved,
 } from '@synod/core/toolkit';
 import { Balancer } from '../balancer.js';
 import { EndpointHealth } from '../health/endpoint-health.js';
@@ -24,21 +25,23 @@ import { SilentServers } from './silent-servers.js';
 /** Settings of load balancing. */
 export interface BalancingOptions {
   /** Strategy that chooses the server. Default: `AdaptiveRoundRobin` within `PriorityTiers`. */
-  readonly strategy?: Strategy;
-  /** Determines which servers are healthy. Default: `EndpointHealth` with its defaults. */
-  readonly health?: Health;
+  readonly strategy?: Strategy | undefined;
+  /** Determines which servers are healthy. Default: `EndpointHealth` with its defaults. With `false`, all are. */
+  readonly health?: Health | false | undefined;
   /** Clock, in milliseconds. Default `performance.now`. */
-  readonly nowMs?: () => number;
+  readonly nowMs?: (() => number) | undefined;
   /**
    * Returns whether a status counts as a failure of the server. Default: 502, 503 and 504. Exceptions that it throws
    * propagate to the caller.
    */
-  readonly isFailure?: (status: number) => boolean;
+  readonly isFailure?: ((status: number) => boolean) | undefined;
   /**
    * Returns the key of a request for hashing strategies. Default: no key, so a random one is used. Exceptions that it
    * throws propagate to the caller.
    */
-  readonly keyOf?: (request: { readonly method: string; readonly path: string }) => string | undefined;
+  readonly keyOf?:
+    | ((request: { readonly method: string; readonly path: string }) => string | undefined)
+    | undefined;
 }
 
 /** Settings of `balancedFetch`. */
@@ -47,30 +50,30 @@ export interface BalancedFetchOptions extends BalancingOptions {
    * Maximum number of retries for a request that may be sent again, 0 to 1,000. No server gets a request twice. Default
    * 20.
    */
-  readonly retriesMax?: number;
+  readonly retriesMax?: number | undefined;
   /**
    * Limits retries, except those of requests that were never sent and those from an ejected server to one without
    * failures. Clients of the same servers can share one budget. Default: a new `RetryBudget` with its defaults.
    */
-  readonly budget?: RetryBudget;
+  readonly budget?: RetryBudget | undefined;
   /** Sends idempotent requests to a second server if the first is slow. Default: no hedging. */
-  readonly hedging?: Hedging;
+  readonly hedging?: Hedging | undefined;
   /**
    * Maximum time that an attempt waits for the status line, in milliseconds: above 0 and at most 2^31 - 1. Default:
    * only the caller's signal limits the time.
    */
-  readonly attemptTimeoutMs?: number;
+  readonly attemptTimeoutMs?: number | undefined;
   /** Function that sends the requests. Default: the global `fetch`. */
-  readonly fetch?: typeof fetch;
+  readonly fetch?: typeof fetch | undefined;
   /**
    * Called when the source of servers fails or yields an invalid set. Requests then go to the last valid set; without one,
    * they reject with this error.
    */
-  readonly onSourceError?: (error: unknown) => void;
+  readonly onSourceError?: ((error: unknown) => void) | undefined;
 }
 
 /** Settings with the defaults filled in. */
-export interface Balancing extends Required<Omit<BalancingOptions, 'strategy'>> {
+export interface Balancing extends Resolved<Omit<BalancingOptions, 'strategy'>> {
   readonly balancer: Balancer<ServerEndpoint>;
   readonly servers: ServerSet;
   readonly badUrls: BadUrls;

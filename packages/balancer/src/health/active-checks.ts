@@ -3,7 +3,14 @@
  * checks and supplies the time.
  */
 import type { Random } from '@synod/core';
-import { parseArray, parseChoice, parseInteger, parseKnown, parseNumber } from '@synod/core/toolkit';
+import {
+  parseArray,
+  parseChoice,
+  parseInteger,
+  parseKnown,
+  parseNumber,
+  type Resolved,
+} from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { MonotonicClock } from '../monotonic-clock.js';
 import { checkDelay } from '../value-checks.js';
@@ -11,15 +18,15 @@ import { checkDelay } from '../value-checks.js';
 /** Settings of {@link ActiveChecks}. */
 export interface ActiveChecksOptions {
   /** Randomizes the time of each check, so that clients do not all check at once. Default: a random seed. */
-  readonly random?: Random;
+  readonly random?: Random | undefined;
   /** Time between two checks of an endpoint, in milliseconds. Default 5,000. */
-  readonly intervalMs?: number;
+  readonly intervalMs?: number | undefined;
   /** Maximum random deviation from `intervalMs`, as a fraction from 0 to 1. Default 0.2. */
-  readonly jitterShare?: number;
+  readonly jitterShare?: number | undefined;
   /** Failed checks in a row that make an endpoint unhealthy. Default 3. */
-  readonly failuresToFall?: number;
+  readonly failuresToFall?: number | undefined;
   /** Successful checks in a row that make an endpoint healthy again. Default 2. */
-  readonly successesToRise?: number;
+  readonly successesToRise?: number | undefined;
 }
 
 interface Checked {
@@ -44,7 +51,7 @@ interface Checked {
  * ```
  */
 export class ActiveChecks {
-  readonly #settings: Required<ActiveChecksOptions>;
+  readonly #settings: Resolved<ActiveChecksOptions>;
   readonly #endpoints = new Map<string, Checked>();
   readonly #clock = new MonotonicClock();
 

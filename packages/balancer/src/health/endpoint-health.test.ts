@@ -97,7 +97,7 @@ describe('an endpoint that fails several times in a row', () => {
   });
 
   it('reduces its ejection count by one in each interval without an ejection', () => {
-    const fleet = new Fleet({ trialRequests: undefined });
+    const fleet = new Fleet({ trialRequests: false });
     fleet.serve(50, (id) => id === 'a');
     for (fleet.nowMs = 0; fleet.nowMs < 60_000; fleet.nowMs += 10_000) fleet.serve(10, () => false);
     fleet.serve(50, (id) => id === 'a');
@@ -130,7 +130,7 @@ describe('the number of ejected endpoints', () => {
 });
 
 describe('outlier detection at the end of an interval', () => {
-  const quiet = { consecutiveFailures: undefined };
+  const quiet = { consecutiveFailures: false } as const;
 
   it('ejects an endpoint with a success rate 1.9 deviations below the mean, with 100 requests each (gRPC A50)', () => {
     const fleet = new Fleet({ ejection: quiet });

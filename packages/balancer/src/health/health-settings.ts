@@ -1,48 +1,48 @@
 /** Settings of {@link EndpointHealth}, their defaults and their validation. */
 import { parseChoice, parseFunction, parseInteger, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { checkTime } from '../value-checks.js';
-import type { SuccessRateSettings } from './outlier-arithmetic.js';
+import type { SuccessRateOptions, SuccessRateSettings } from './outlier-arithmetic.js';
 import { type SlowStartOptions, settleSlowStart } from './slow-start.js';
 
 /** Settings of outlier ejection. The rules follow Envoy's outlier detection and gRPC's proposal A50. */
 export interface EjectionOptions {
-  /** Failures in a row after which an endpoint is ejected immediately; `undefined` to disable this rule. Default 5. */
-  readonly consecutiveFailures?: number | undefined;
+  /** Failures in a row after which an endpoint is ejected immediately; `false` to disable this rule. Default 5. */
+  readonly consecutiveFailures?: number | false | undefined;
   /**
-   * Ejects endpoints whose success rate is far below the mean; `undefined` to disable this rule. Default: 1.9 standard
+   * Ejects endpoints whose success rate is far below the mean; `false` to disable this rule. Default: 1.9 standard
    * deviations, 5 endpoints, 100 requests.
    */
-  readonly successRate?: Partial<SuccessRateSettings> | undefined;
+  readonly successRate?: SuccessRateOptions | false | undefined;
   /**
    * Interval, in milliseconds, at which success rates are evaluated and ejections can end.
    * Default 10,000.
    */
-  readonly intervalMs?: number;
+  readonly intervalMs?: number | undefined;
   /**
    * Duration of the first ejection, in milliseconds. The n-th ejection in quick succession lasts n times as long.
    * Default 30,000.
    */
-  readonly ejectionMs?: number;
+  readonly ejectionMs?: number | undefined;
   /** Maximum duration of an ejection, in milliseconds; at least `ejectionMs`. Default 300,000. */
-  readonly ejectionMsMax?: number;
+  readonly ejectionMsMax?: number | undefined;
   /**
    * Limit on the fraction of ejected endpoints, from 0 to 1. Once it is reached, no more are ejected. With any value
    * above 0, one endpoint can always be ejected. Default 1: no limit, because a limit keeps dead endpoints in use, and
    * ejected endpoints remain available as a last resort.
    */
-  readonly ejectedShareMax?: number;
+  readonly ejectedShareMax?: number | undefined;
 }
 
 /** Settings of {@link EndpointHealth}. */
 export interface EndpointHealthOptions {
-  /** Outlier ejection. Default: enabled with its defaults. `undefined` disables it. */
-  readonly ejection?: EjectionOptions | undefined;
+  /** Outlier ejection. Default: enabled with its defaults. `false` disables it. */
+  readonly ejection?: EjectionOptions | false | undefined;
   /**
    * Maximum number of concurrent requests to an endpoint that has returned from an ejection. The limit applies until
    * one of these trial requests succeeds. If a request fails first, the endpoint is ejected again. A positive integer,
-   * or `undefined` to skip this trial period. Default 1.
+   * or `false` to skip this trial period. Default 1.
    */
-  readonly trialRequests?: number | undefined;
+  readonly trialRequests?: number | false | undefined;
   /**
    * Maximum number of requests in flight to one endpoint. An endpoint at this limit is not picked. A positive
    * integer. Default: no limit.
@@ -61,14 +61,14 @@ export interface EndpointHealthOptions {
    * they are never picked. Default: 0.5 if `whenInPanic` is set, as in Envoy. Otherwise there is no panic mode, and
    * marked endpoints are a last resort, like ejected ones.
    */
-  readonly panicShare?: number;
+  readonly panicShare?: number | undefined;
   /** What to do in panic mode. `useAll` (default) treats all endpoints as healthy, and `useNone` picks no endpoint. */
-  readonly whenInPanic?: 'useAll' | 'useNone';
+  readonly whenInPanic?: 'useAll' | 'useNone' | undefined;
   /**
    * Called for each health event, synchronously within the call that caused the event. If the listener throws, the call
    * continues, and the first exception becomes a process warning.
    */
-  readonly onEvent?: (event: HealthEvent) => void;
+  readonly onEvent?: ((event: HealthEvent) => void) | undefined;
 }
 
 /** Change of the health of an endpoint or of the whole set. */
@@ -115,17 +115,14 @@ export function settleHealth(options: EndpointHealthOptions) {
   ]);
   const hasPanicMode = options.panicShare !== undefined || options.whenInPanic !== undefined;
   const { slowStart, inFlightMax, panicShare = hasPanicMode ? 0.5 : 0, whenInPanic = 'useAll' } = options;
-  const trialRequests = 'trialRequests' in options ? options.trialRequests : 1;
-  if (trialRequests !== undefined) parseInteger(trialRequests, 'trialRequests', 1);
   if (inFlightMax !== undefined) parseInteger(inFlightMax, 'inFlightMax', 1);
   parseNumber(panicShare, 'panicShare', 0, 1);
   parseChoice(whenInPanic, 'whenInPanic', ['useAll', 'useNone']);
-  const { onEvent } = options;
+  const { ejection = {}, trialRequests = 1, onEvent } = options;
   if (onEvent !== undefined) parseFunction(onEvent, 'onEvent');
-  const ejection = 'ejection' in options ? options.ejection : {};
   return {
-    ejection: ejection === undefined ? undefined : settleEjection(ejection),
-    trialRequests,
+    ejection: ejection === false ? undefined : settleEjection(ejection),
+    trialRequests: trialRequests === false ? undefined : parseInteger(trialRequests, 'trialRequests', 1),
     inFlightMax,
     slowStart: slowStart === undefined ? undefined : settleSlowStart(slowStart),
     panicShare,
@@ -145,12 +142,13 @@ function settleEjection(options: EjectionOptions) {
   ]);
   const ejectionMs = checkTime('ejection.ejectionMs', options.ejectionMs ?? 30_000);
   const ejectionMsMax = checkTime('ejection.ejectionMsMax', options.ejectionMsMax ?? 300_000);
-  const consecutiveFailures = 'consecutiveFailures' in options ? options.consecutiveFailures : 5;
-  if (consecutiveFailures !== undefined) parseInteger(consecutiveFailures, 'ejection.consecutiveFailures', 1);
-  const successRate = 'successRate' in options ? options.successRate : {};
+  const { consecutiveFailures = 5, successRate = {} } = options;
   return {
-    consecutiveFailures,
-    successRate: successRate === undefined ? undefined : settleSuccessRate(successRate),
+    consecutiveFailures:
+      consecutiveFailures === false
+        ? undefined
+        : parseInteger(consecutiveFailures, 'ejection.consecutiveFailures', 1),
+    successRate: successRate === false ? undefined : settleSuccessRate(successRate),
     intervalMs: checkTime('ejection.intervalMs', options.intervalMs ?? 10_000),
     ejectionMs,
     ejectionMsMax: Math.max(ejectionMs, ejectionMsMax),
@@ -158,7 +156,7 @@ function settleEjection(options: EjectionOptions) {
   };
 }
 
-function settleSuccessRate(options: Partial<SuccessRateSettings>): SuccessRateSettings {
+function settleSuccessRate(options: SuccessRateOptions): SuccessRateSettings {
   const name = 'ejection.successRate';
   parseKnown(options, name, ['deviationFactor', 'endpointsMin', 'requestsMin']);
   return {

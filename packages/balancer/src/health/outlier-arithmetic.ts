@@ -2,6 +2,7 @@
  * The success rate rule of Envoy's outlier detection and gRPC's proposal A50. It evaluates one interval at a time and
  * considers only endpoints that had enough requests in that interval.
  */
+import type { Resolved } from '@synod/core/toolkit';
 
 /** Outcomes of an endpoint's requests in one interval. */
 interface IntervalCounts {
@@ -12,14 +13,17 @@ interface IntervalCounts {
 }
 
 /** Settings of the success rate rule. */
-export interface SuccessRateSettings {
+export interface SuccessRateOptions {
   /** Number of standard deviations that a success rate may be below the mean. Default 1.9. */
-  readonly deviationFactor: number;
+  readonly deviationFactor?: number | undefined;
   /** Minimum number of endpoints with enough requests for the rule to apply. Default 5. */
-  readonly endpointsMin: number;
+  readonly endpointsMin?: number | undefined;
   /** Minimum number of requests in the interval for an endpoint to be considered. Default 100. */
-  readonly requestsMin: number;
+  readonly requestsMin?: number | undefined;
 }
+
+/** {@link SuccessRateOptions} with the defaults filled in. */
+export type SuccessRateSettings = Resolved<SuccessRateOptions>;
 
 /**
  * Returns the success rate below which an endpoint is an outlier: the mean of all rates minus `deviationFactor`

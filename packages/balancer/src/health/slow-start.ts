@@ -1,6 +1,6 @@
 /** Slow start: a new or recovered endpoint gets its full weight gradually, because its caches are cold. */
 
-import { parseKnown, parseNumber } from '@synod/core/toolkit';
+import { parseKnown, parseNumber, type Resolved } from '@synod/core/toolkit';
 import { checkTime } from '../value-checks.js';
 
 /** Settings of a slow start. */
@@ -8,13 +8,13 @@ export interface SlowStartOptions {
   /** Time until an endpoint has its full weight, in milliseconds, greater than 0. */
   readonly windowMs: number;
   /** Shape of the increase, above 0: 1 is linear, greater values rise faster at first. Default 1. */
-  readonly aggression?: number;
+  readonly aggression?: number | undefined;
   /** Initial fraction of the weight, above 0 and up to 1. Default 0.1. */
-  readonly shareMin?: number;
+  readonly shareMin?: number | undefined;
 }
 
 /** Settings of a slow start with the defaults filled in. */
-type SlowStartSettings = Required<SlowStartOptions>;
+type SlowStartSettings = Resolved<SlowStartOptions>;
 
 /**
  * Number of steps to the full weight. It is limited because strategies must process each step as a change of weights.

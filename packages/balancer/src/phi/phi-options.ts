@@ -1,43 +1,43 @@
 /** Options of the phi-accrual failure detector, with their ranges and validation. */
-import { parseChoice, parseInteger, parseKnown, parseNumber } from '@synod/core/toolkit';
+import { parseChoice, parseInteger, parseKnown, parseNumber, type Resolved } from '@synod/core/toolkit';
 import { type PhiForm, phiForms } from './suspicion-level.js';
 
 /** Settings of a {@link PhiAccrualDetector}. Times are in milliseconds. */
 export interface PhiOptions {
   /** Assumed distribution of the heartbeat intervals. Default `normal`. */
-  readonly form?: PhiForm;
+  readonly form?: PhiForm | undefined;
   /** Suspicion level at which a peer becomes suspected, above 0. Default 8. */
-  readonly threshold?: number;
+  readonly threshold?: number | undefined;
   /** Number of stored intervals for each peer, 2 to 100 000. Default 1000. */
-  readonly windowSize?: number;
+  readonly windowSize?: number | undefined;
   /** Initial estimate of the interval, above 0. Set it to the peer's configured heartbeat interval. Default 1000. */
-  readonly firstEstimateMs?: number;
+  readonly firstEstimateMs?: number | undefined;
   /**
    * Lower limit of the standard deviation, above 0. Without this limit, very regular heartbeats would turn a slight
    * delay into a failure. Default a tenth of `firstEstimateMs`.
    */
-  readonly deviationMsMin?: number;
+  readonly deviationMsMin?: number | undefined;
   /**
    * Additional silence that is tolerated, to allow for lost heartbeats and pauses of the peer. At least 0. Default
    * three times `firstEstimateMs`.
    */
-  readonly acceptablePauseMs?: number;
+  readonly acceptablePauseMs?: number | undefined;
   /**
    * A suspected peer is trusted again once it has sent regular heartbeats for this long. At least 0. Reduces flapping.
    * Default twice `firstEstimateMs`.
    */
-  readonly upTimeMsMin?: number;
+  readonly upTimeMsMin?: number | undefined;
   /**
    * Interval at which the caller calls `verdicts`. If this is set and a call is late, the delay counts as a pause of
    * this process, as in Cassandra. Then {@link PhiAccrualDetector.localPause} need not be called. Default: not set.
    */
-  readonly verdictsEveryMs?: number;
+  readonly verdictsEveryMs?: number | undefined;
   /** Maximum number of watched peers, 1 to 1 000 000. Heartbeats of further peers are ignored. Default 10 000. */
-  readonly peersMax?: number;
+  readonly peersMax?: number | undefined;
 }
 
 /** Settings with all defaults filled in. */
-export type PhiSettings = Required<PhiOptions>;
+export type PhiSettings = Resolved<PhiOptions>;
 
 /** Largest accepted time, about 31 years. Its square is far from overflow. */
 const msMax = 1e12;

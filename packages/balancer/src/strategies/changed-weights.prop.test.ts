@@ -52,7 +52,7 @@ function pickAndEnd(
 }
 
 function balancerWithPast(strategy: Strategy, past: readonly Step[], last: readonly Endpoint[]): Balancer {
-  const health = new EndpointHealth({ ejection: undefined, panicShare: 0 });
+  const health = new EndpointHealth({ ejection: false, panicShare: 0 });
   const balancer = new Balancer<Endpoint>({ strategy, health });
   for (const each of past) {
     if (each.type === 'set') balancer.update(each.endpoints);

@@ -115,7 +115,7 @@ class ReferenceModel {
 }
 
 function run(strategy: Strategy, first: readonly Endpoint[], all: readonly Step[]): readonly string[] {
-  const health = new EndpointHealth({ ejection: undefined, panicShare: 0 });
+  const health = new EndpointHealth({ ejection: false, panicShare: 0 });
   const balancer = new Balancer({ endpoints: first, strategy, health });
   const model = new ReferenceModel();
   model.set(first);

@@ -80,7 +80,7 @@ describe.each(all)('%s', (_, create) => {
   });
 
   it('moves only the keys of an unavailable endpoint, to many others, and back when it recovers', () => {
-    const health = new EndpointHealth({ ejection: undefined, panicShare: 0 });
+    const health = new EndpointHealth({ ejection: false, panicShare: 0 });
     const balancer = new Balancer({ endpoints: endpoints(8), strategy: create({ random }), health });
     const before = owners(balancer, 400);
     health.mark('n3', false);

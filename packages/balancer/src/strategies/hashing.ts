@@ -14,17 +14,17 @@ import type { Strategy } from './strategy.js';
 /** Settings of the hashing strategies. */
 export interface HashOptions {
   /** Draws a random key for each request that has no key. Default: a random seed. */
-  readonly random?: Random;
+  readonly random?: Random | undefined;
   /**
    * Seed of the hashes, 0 to 2^32 - 1. Clients that should map keys to the same endpoints need the same seed. Default
    * 0.
    */
-  readonly seed?: number;
+  readonly seed?: number | undefined;
   /**
    * Maximum load of an endpoint as a multiple of its fair share (c in the paper): 1.001 to 1000, usually 1.25. Values
    * near 1 distribute the load more evenly but move more keys to other endpoints. Default: no limit.
    */
-  readonly loadFactor?: number;
+  readonly loadFactor?: number | undefined;
 }
 
 /** A strategy that maps keys to endpoints. */

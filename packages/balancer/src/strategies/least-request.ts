@@ -16,7 +16,7 @@ export interface FailurePenaltyOptions {
    * Latency attributed to a failed request, in milliseconds: 0 or more. With 0, failures have no effect on the load,
    * and another mechanism must detect endpoints that fail fast. Default 10,000.
    */
-  readonly failureMs?: number;
+  readonly failureMs?: number | undefined;
 }
 
 /**

@@ -16,7 +16,7 @@ export interface MaglevOptions extends HashOptions {
    * Number of rows in the table: a prime up to 5,000,011, and at least the number of endpoints. With 100 rows per
    * endpoint, no endpoint exceeds its share by more than about 1 %. Default 65,537.
    */
-  readonly tableSize?: number;
+  readonly tableSize?: number | undefined;
 }
 
 /** Same limit as Envoy's `MaglevLbConfig.table_size`. */

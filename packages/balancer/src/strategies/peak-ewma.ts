@@ -14,19 +14,19 @@ import type { Strategy } from './strategy.js';
 /** Settings of {@link PeakEwma}. */
 export interface PeakEwmaOptions {
   /** Random source that draws the endpoints to compare. Default: a random seed. */
-  readonly random?: Random;
+  readonly random?: Random | undefined;
   /** Number of endpoints to compare, 1 to 100. Default 2; more choices improve the balance only slightly. */
-  readonly choices?: number;
+  readonly choices?: number | undefined;
   /**
    * Time constant of the average, in milliseconds, greater than 0. After this time, the weight of a latency sample has
    * decayed to 1/e. Default 10,000.
    */
-  readonly decayMs?: number;
+  readonly decayMs?: number | undefined;
   /**
    * Minimum latency attributed to a failed request, in milliseconds, 0 or more. It prevents an endpoint that fails fast
    * from looking fast. Default 10,000.
    */
-  readonly failureMs?: number;
+  readonly failureMs?: number | undefined;
 }
 
 /**

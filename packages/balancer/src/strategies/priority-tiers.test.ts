@@ -100,7 +100,7 @@ describe('priority tiers', () => {
   it.each(priorities)('%j percent healthy: %j percent of the requests', (healthy, percents) => {
     const { endpoints, mark } = groups(healthy);
     const tiers = new PriorityTiers({ random, strategy });
-    const health = new EndpointHealth({ ejection: undefined, panicShare: 0 });
+    const health = new EndpointHealth({ ejection: false, panicShare: 0 });
     const balancer = new Balancer({ endpoints, strategy: tiers, health });
     mark(health);
     // Envoy rounds to whole percents.

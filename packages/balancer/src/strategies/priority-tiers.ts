@@ -18,9 +18,9 @@ export interface PriorityTiersOptions {
   /** Creates the strategy that chooses within a tier. */
   readonly strategy: (priority: number) => Strategy;
   /** Random source for the choice of the tier. Default: a random seed. */
-  readonly random?: Random;
+  readonly random?: Random | undefined;
   /** Assumed ratio of a tier's capacity to the capacity that it needs, 1 to 100. Default 1.4. */
-  readonly overprovisioning?: number;
+  readonly overprovisioning?: number | undefined;
 }
 
 /** The endpoints of one priority. */

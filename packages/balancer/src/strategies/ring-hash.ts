@@ -16,9 +16,9 @@ export interface RingHashOptions extends HashOptions {
    * Number of points on the ring per unit of weight: 1 to 10,000. With v points, the most loaded of n endpoints has
    * about 1 + √(2 ln n / v) times its share of the keys. Default 160.
    */
-  readonly pointsPerWeight?: number;
+  readonly pointsPerWeight?: number | undefined;
   /** Maximum number of points on the ring, 8 bytes each: 1 to 8,388,608 (default). */
-  readonly pointsMax?: number;
+  readonly pointsMax?: number | undefined;
 }
 
 /** Same limit as Envoy's `maximum_ring_size`. */

@@ -12,7 +12,7 @@ export interface RoundRobinOptions {
    * Chooses the first endpoint at random, so that clients do not all pick the same endpoints at the same time. Pass
    * `new Random(seed)` for picks that repeat exactly. Default: a random seed.
    */
-  readonly random?: Random;
+  readonly random?: Random | undefined;
 }
 
 /**

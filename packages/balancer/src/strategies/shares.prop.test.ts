@@ -111,7 +111,7 @@ describe.each(unweighted)('%s, sequential requests', (_, create) => {
     });
     fc.assert(
       fc.property(sizes, ({ listed, unhealthy, before, requests, seed }) => {
-        const health = new EndpointHealth({ ejection: undefined, panicShare: 0 });
+        const health = new EndpointHealth({ ejection: false, panicShare: 0 });
         const endpoints = Array.from({ length: listed }, (_unused, number) => ({ id: `n${number}` }));
         const balancer = new Balancer({ endpoints, strategy: create(new Random(seed)), health });
         for (let request = 0; request < before; request++) pickAndEnd(balancer);
@@ -137,7 +137,7 @@ it('round robin: no endpoint is picked twice between two picks of one that stays
   const change = fc.option(fc.record({ id: fc.constantFrom('b', 'c', 'd', 'e'), healthy: fc.boolean() }));
   fc.assert(
     fc.property(fc.nat(), fc.array(change, { maxLength: 80 }), (seed, changes) => {
-      const health = new EndpointHealth({ ejection: undefined, panicShare: 0 });
+      const health = new EndpointHealth({ ejection: false, panicShare: 0 });
       const endpoints = ids.map((id) => ({ id }));
       const strategy = new RoundRobin({ random: new Random(seed) });
       const balancer = new Balancer({ endpoints, strategy, health });

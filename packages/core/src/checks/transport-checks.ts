@@ -12,6 +12,7 @@ import type {
 } from '../contracts/transport.js';
 import { InvalidArgumentError, SynodError } from '../errors.js';
 import { type NodeId, parseNodeId } from '../ids.js';
+import type { Optional } from '../options.js';
 import { parseBytes, parseFunctions } from './arguments.js';
 import type { CallbackGuard } from './callback-guard.js';
 import { describeThrown, describeValue } from './describe-value.js';
@@ -42,9 +43,9 @@ export const lanes: readonly Lane[] = ['protocol', 'log', 'request', 'snapshot']
 export function checkPeers(peers: Peers): void {
   if (Object.prototype.toString.call(peers) !== '[object Object]')
     throw new InvalidArgumentError(
-      `peers is ${describeValue(peers)}: it must be an object with the address of each node, such as { n1: 'ws://127.0.0.1:7001' }`,
+      `peers is ${describeValue(peers)}: it must be an object with a property for each node, such as { n1: 'ws://127.0.0.1:7001' }`,
     );
-  for (const id of Object.keys(peers)) parseNodeId(id, 'peer id');
+  for (const id of Object.keys(peers)) parseNodeId(id, 'an id in peers');
 }
 
 /**
@@ -87,7 +88,7 @@ export function checkLane(lane: Lane): void {
  * @throws {@link InvalidArgumentError} when a function is missing.
  */
 export function guardHandler(
-  handler: Partial<TransportHandler>,
+  handler: Optional<TransportHandler>,
   guard: CallbackGuard,
   required: readonly string[] = ['admit', 'onPeerUp', 'onPeerDown', 'onRefused', 'onPayload'],
 ): TransportHandler {

@@ -143,7 +143,7 @@ export interface Transport {
   /** Stops listening and closes all connections. Resolves when no callback will be called any more. */
   close(): Promise<void>;
   /** Closes after waiting up to `drainMs` until the peers have received all payloads. A transport may close at once. */
-  close(options: { readonly drainMs?: number } | undefined): Promise<unknown>;
+  close(options: { readonly drainMs?: number | undefined } | undefined): Promise<unknown>;
 }
 
 /**

@@ -3,6 +3,7 @@ import { parseInteger, parseKnown } from '../checks/arguments.js';
 import type { EngineTiming } from '../engine/engine.js';
 import type { EngineSizes } from '../engine/engine-limits.js';
 import { InvalidArgumentError } from '../errors.js';
+import { type Resolved, withoutUndefined } from '../options.js';
 
 /** The limit on clock drift that leader leases assume. */
 export interface LeaseBound {
@@ -20,70 +21,70 @@ export interface SharedLimits {
    * Minimum election timeout in ticks. Each timeout is drawn at random between this value and twice this value (Raft
    * §5.2, §9.3). At least three times `heartbeatTicks`. Default 10.
    */
-  readonly electionTicks?: number;
+  readonly electionTicks?: number | undefined;
   /**
    * Width of the random range of election timeouts, in ticks: each timeout is between `electionTicks` and
    * `electionTicks` + `electionSpreadTicks` - 1. A range shorter than about ten round trips makes split votes likely
    * (Raft §9.3, figure 16). Default `electionTicks`.
    */
-  readonly electionSpreadTicks?: number;
+  readonly electionSpreadTicks?: number | undefined;
   /** Ticks between a leader's heartbeats, and between retransmissions of unanswered requests. Default 2. */
-  readonly heartbeatTicks?: number;
+  readonly heartbeatTicks?: number | undefined;
   /**
    * Maximum size of a command in bytes; longer ones are refused with `TOO_LARGE`. Default: the runtime's limit, or 2
    * MiB if the runtime sets none.
    */
-  readonly entryBytesMax?: number;
+  readonly entryBytesMax?: number | undefined;
   /**
    * Maximum bytes of entries in one save; a longer single entry is saved alone. The remaining entries go into the next
    * saves. Default 4 MiB.
    */
-  readonly saveBytesMax?: number;
+  readonly saveBytesMax?: number | undefined;
   /** Maximum bytes of entries in flight to one node; the latest message may exceed it. Keep it below what the transport queues, or messages are dropped and sent again. Default 8 MiB. */
-  readonly bytesInFlightMax?: number;
+  readonly bytesInFlightMax?: number | undefined;
   /**
    * Maximum bytes of uncommitted entries; further commands are refused with `OVERLOADED`. Default: the runtime's limit,
    * or 64 MiB if the runtime sets none.
    */
-  readonly uncommittedBytesMax?: number;
+  readonly uncommittedBytesMax?: number | undefined;
   /**
    * Maximum number of reads that wait to be answered; further ones are refused with `OVERLOADED`. Default 100 000.
    */
-  readonly pendingReadsMax?: number;
+  readonly pendingReadsMax?: number | undefined;
   /**
    * Number of entries that stay in the log after a snapshot covers them, so that a slightly lagging node needs no
    * snapshot. Default 5000.
    */
-  readonly retainedEntries?: number;
+  readonly retainedEntries?: number | undefined;
   /** Maximum bytes of the entries that `retainedEntries` keeps. Default 32 MiB. */
-  readonly retainedBytes?: number;
+  readonly retainedBytes?: number | undefined;
   /**
    * Maximum number of entries that a learner may lag behind and still be promoted to voter (Raft dissertation §4.2.1).
    * Default 1000.
    */
-  readonly promotionLagEntriesMax?: number;
+  readonly promotionLagEntriesMax?: number | undefined;
   /**
    * Preference of this node as leader, 0 to 10. Each step below 10 adds half of `electionTicks` to the election
    * timeout, so that a node with a lower priority campaigns only when no preferred node does. This order is guaranteed
    * if the priorities differ by at least 2. A higher priority never deposes a leader. Default 10.
    */
-  readonly priority?: number;
+  readonly priority?: number | undefined;
   /**
    * Maximum duration of a save in ticks. A leader whose disk stalls for longer steps down, even if its heartbeats still
    * arrive, and a node whose disk stalls does not campaign. Default 4 times `electionTicks`.
    */
-  readonly saveTicksMax?: number;
+  readonly saveTicksMax?: number | undefined;
   /**
    * Lets a leader answer reads of mode `lease` without asking a quorum. It may do so for nearly an election timeout
    * after sending heartbeats that a quorum acknowledged (Raft dissertation §6.4.1). This relies on clocks: set the same
    * value on every node of the group, and only if the clocks stay within this drift. Off by default; such reads are
    * then confirmed by a quorum.
    */
-  readonly lease?: LeaseBound;
+  readonly lease?: LeaseBound | undefined;
 }
 
 /** Validated limits with all defaults applied. */
-export type SharedSettings = Required<Omit<SharedLimits, 'lease' | 'electionSpreadTicks'>> & {
+export type SharedSettings = Resolved<Omit<SharedLimits, 'lease' | 'electionSpreadTicks'>> & {
   readonly lease: LeaseBound | undefined;
   readonly electionSpreadTicks: number | undefined;
   /** Maximum bytes of entry data that this node can store and send. */
@@ -100,7 +101,7 @@ const mebibyte = 1024 * 1024;
  *
  * @throws InvalidArgumentError when a value is out of range, or an election timeout is too short for the heartbeats.
  */
-function resolveTiming({ electionTicks, heartbeatTicks }: EngineTiming): Required<EngineTiming> {
+function resolveTiming({ electionTicks, heartbeatTicks }: EngineTiming): Resolved<EngineTiming> {
   const timing = {
     electionTicks: parseInteger(electionTicks ?? 10, 'electionTicks', 3, 100_000),
     heartbeatTicks: parseInteger(heartbeatTicks ?? 2, 'heartbeatTicks', 1, 100_000),
@@ -163,7 +164,7 @@ export function withTiming<Settings extends SharedSettings>(
   settings: Settings,
   timing: EngineTiming,
 ): Settings {
-  const resolved = resolveTiming({ ...settings, ...timing });
+  const resolved = resolveTiming({ ...settings, ...withoutUndefined(timing) });
   if (settings.lease !== undefined && resolved.electionTicks !== settings.electionTicks) {
     throw new InvalidArgumentError(
       `electionTicks is ${settings.electionTicks} and cannot become ${resolved.electionTicks} while ` +

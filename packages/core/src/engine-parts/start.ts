@@ -6,6 +6,7 @@ import type { EngineStart } from '../engine/engine.js';
 import { createMembership, type Membership } from '../engine/membership.js';
 import { InvalidArgumentError } from '../errors.js';
 import { logStart, type NodeId, parseNodeId } from '../ids.js';
+import type { Optional } from '../options.js';
 import { field } from './inputs.js';
 
 /** The founding members of a group, as a list of ids or in full. */
@@ -27,7 +28,7 @@ export type Founders =
  * {@link EngineStart} with defaults: `seed` is the id, and `recovered` is an empty storage. A node that
  * has run before must pass `recovered`, or it forgets its votes and the group can lose committed commands.
  */
-export type StartOptions = Pick<EngineStart, 'id'> & Partial<Omit<EngineStart, 'membership'>> & Founders;
+export type StartOptions = Pick<EngineStart, 'id'> & Optional<Omit<EngineStart, 'membership'>> & Founders;
 
 const sharedNames = [
   ...['id', 'members', 'membership', 'recovered', 'seed', 'limits', 'savesInFlightMax'],

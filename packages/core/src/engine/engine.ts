@@ -66,21 +66,21 @@ export interface MembershipChange {
    * Whether a node may become a voter before its log has caught up. Commands may then have to wait until the node has
    * caught up. Default `false`: such a change is refused with `NOT_READY`; add the node as a learner first.
    */
-  readonly admitLagging?: boolean;
+  readonly admitLagging?: boolean | undefined;
   /**
    * Makes the change conditional: it is refused with `CONFLICT` unless the current membership was written at this log
    * index (`membershipIndex` in the status; 0 for the founding members). This way two operators who change members at
    * the same time cannot undo each other's change. Use a `membershipIndex` that is already committed.
    */
-  readonly ifMembershipIndex?: LogIndex;
+  readonly ifMembershipIndex?: LogIndex | undefined;
 }
 
 /** Protocol timing that can be changed while an engine runs. */
 export interface EngineTiming {
   /** Minimum election timeout in ticks. */
-  readonly electionTicks?: number;
+  readonly electionTicks?: number | undefined;
   /** Ticks between a leader's heartbeats. */
-  readonly heartbeatTicks?: number;
+  readonly heartbeatTicks?: number | undefined;
 }
 
 /** All inputs of an engine. */
@@ -347,13 +347,13 @@ export interface EngineStart {
   /** Seed of the engine's random numbers; different on each node. */
   readonly seed: number | string;
   /** Limits of storage, transport and runtime. Default: none. */
-  readonly limits?: EngineLimits;
+  readonly limits?: EngineLimits | undefined;
   /**
    * Number of saves that the engine returns before it waits for a receipt. Default 1, which is safe with any storage:
    * changes then accumulate during a save, and share the next one. Raise it only for a storage that makes writes durable
    * in order and refuses all writes after a failed one, as `@synod/storage-wal` does.
    */
-  readonly savesInFlightMax?: number;
+  readonly savesInFlightMax?: number | undefined;
 }
 
 /**
@@ -364,7 +364,7 @@ export interface EngineStart {
  */
 export function wrapEngine<Message extends EngineMessage>(
   engine: ConsensusEngine<Message>,
-  overrides: Partial<Pick<ConsensusEngine<Message>, 'step' | 'takeEffects'>>,
+  overrides: { readonly [Name in 'step' | 'takeEffects']?: ConsensusEngine<Message>[Name] | undefined },
 ): ConsensusEngine<Message> {
   parseFunctions(engine, 'engine', ['step', 'takeEffects', 'status', 'fingerprint']);
   parseKnown(overrides, 'overrides', ['step', 'takeEffects']);

@@ -15,16 +15,16 @@ import { deferMicrotask } from './scheduling.js';
 /** Options of a {@link MemoryNetwork}. */
 export interface MemoryNetworkOptions {
   /** Schedules each delivery. Default: in a microtask. */
-  readonly defer?: Defer;
+  readonly defer?: Defer | undefined;
   /**
    * Maximum number of bytes in flight in one direction of one connection, for each lane; further payloads are dropped.
    * A payload above the limit is accepted while its lane is empty. Default 16 MiB.
    */
-  readonly laneBytesMax?: number;
+  readonly laneBytesMax?: number | undefined;
   /** Maximum length in bytes of a payload, at least 1. Default `Infinity`. */
-  readonly payloadBytesMax?: number;
+  readonly payloadBytesMax?: number | undefined;
   /** Name of the cluster, which the transports report. Default: none. */
-  readonly cluster?: string;
+  readonly cluster?: string | undefined;
 }
 
 /** Counters of a {@link MemoryNetwork}. */

@@ -28,9 +28,9 @@ const fixedBytes = 64;
 /** Options of a {@link MemoryNodeStorage}. */
 export interface MemoryNodeStorageOptions {
   /** Schedules each simulated sync. Default: in a microtask. */
-  readonly defer?: Defer;
+  readonly defer?: Defer | undefined;
   /** Maximum length of one write in bytes, counted as for {@link NodeStorage.writeBytesMax}. Default: unlimited. */
-  readonly writeBytesMax?: number;
+  readonly writeBytesMax?: number | undefined;
 }
 
 /** Counters of a {@link MemoryNodeStorage} since it was opened. */

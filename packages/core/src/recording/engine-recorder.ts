@@ -21,9 +21,9 @@ export interface RecorderOptions<Message extends EngineMessage> {
   /** The engine's codec. */
   readonly codec: MessageCodec<Message>;
   /** Name of the cluster, for `groupByCluster`. Default: empty. */
-  readonly cluster?: string;
+  readonly cluster?: string | undefined;
   /** Run number, starting at 1. Use a higher number each time the node starts. Default 1. */
-  readonly run?: number;
+  readonly run?: number | undefined;
   /** Returns the time in microseconds. If the clock goes backwards, the highest time so far is recorded. */
   readonly nowUs: () => number;
   /**
@@ -32,19 +32,19 @@ export interface RecorderOptions<Message extends EngineMessage> {
    */
   readonly write: (block: Bytes, isCheckpoint: boolean) => void;
   /** Returns a hash of the state machine, for `findDivergence`. Called at every `applied` input, so it must be cheap. */
-  readonly stateHash?: () => string;
+  readonly stateHash?: (() => string) | undefined;
   /**
    * Minimum time between two fingerprints of the engine, in microseconds. The interval grows if computing fingerprints
    * would take more than 0.25 % of the elapsed time. No fingerprints are computed while the in-memory log exceeds
    * 8 MiB. With 0, every step gets a fingerprint regardless of the cost. Default 1 s.
    */
-  readonly checkEveryUs?: number;
+  readonly checkEveryUs?: number | undefined;
   /** Size of the in-memory log above which no checkpoint is written, not even the first one. Default: no limit. */
-  readonly logBytesMax?: number;
+  readonly logBytesMax?: number | undefined;
   /** Like `logBytesMax`, but limits the number of entries. Default: no limit. */
-  readonly logEntriesMax?: number;
+  readonly logEntriesMax?: number | undefined;
   /** Called if a step cannot be encoded or a callback throws. The recording ends, and the engine continues. */
-  readonly onError?: (error: unknown) => void;
+  readonly onError?: ((error: unknown) => void) | undefined;
 }
 
 /** Size at which a block is written without waiting for `flush`. */

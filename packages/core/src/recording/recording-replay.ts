@@ -14,11 +14,13 @@ export interface ReplayOptions<Message extends EngineMessage> {
   /** Creates an engine from a checkpoint: `restoreRaftEngine` or `restoreMultiPaxosEngine`. */
   readonly restore: (checkpoint: Uint8Array) => ConsensusEngine<Message>;
   /** Called after each record has been replayed. `effects` is the result of a `takeEffects` step. */
-  readonly onRecord?: (
-    record: RunRecord<Message>,
-    engine: ConsensusEngine<Message>,
-    effects: Effects<Message> | undefined,
-  ) => void;
+  readonly onRecord?:
+    | ((
+        record: RunRecord<Message>,
+        engine: ConsensusEngine<Message>,
+        effects: Effects<Message> | undefined,
+      ) => void)
+    | undefined;
 }
 
 /** The first step at which a replay differs from the recording. */

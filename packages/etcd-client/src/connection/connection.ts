@@ -120,7 +120,7 @@ export class Connection {
     this.#balancer = new Balancer({
       endpoints: this.#servers,
       strategy: new RoundRobin(),
-      health: new EndpointHealth({ ejection, trialRequests: undefined }),
+      health: new EndpointHealth({ ejection, trialRequests: false }),
     });
     this.#pick = this.#pickExcept(this.#servers.slice(1).map(({ id }) => id));
     this.#route = new Route(this.#pick.endpoint.channel, this.#readAsProof);

@@ -36,11 +36,11 @@ export interface Instance {
   /** Where others reach it: `host:port`, or an HTTP or HTTPS URL. It identifies the instance within its service. */
   readonly address: string;
   /** Its share of the requests relative to the others, up to 1,000,000. 0 means no new requests. Default 1. */
-  readonly weight?: number;
+  readonly weight?: number | undefined;
   /** Its tier, from 0 (preferred) to 127. Later tiers get requests when earlier ones fail. Default 0. */
-  readonly priority?: number;
+  readonly priority?: number | undefined;
   /** Any other JSON data, such as a version or a zone. */
-  readonly metadata?: Readonly<Record<string, unknown>>;
+  readonly metadata?: Readonly<Record<string, unknown>> | undefined;
 }
 
 /** An instance as `client.discover` reports it. `@synod/balancer` accepts it as a server. */

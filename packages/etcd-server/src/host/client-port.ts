@@ -28,22 +28,22 @@ export interface ClientPortOptions {
   /** Addresses for clients. */
   readonly addresses: readonly [ListenAddress, ...ListenAddress[]];
   /** If there are any, they serve HTTP/1.1, and `addresses` only gRPC. */
-  readonly http?: readonly ListenAddress[];
+  readonly http?: readonly ListenAddress[] | undefined;
   /** Addresses that serve only the routes for `anyone` and for a `monitor`. */
-  readonly metrics?: readonly ListenAddress[];
+  readonly metrics?: readonly ListenAddress[] | undefined;
   readonly security: ClientPortSecurity;
   /** The program's setting of that name. Default `false`. */
   readonly catchesUpFirst?: boolean | undefined;
   /** The directory of an embedded node, which `embedShared` compares with its own. Default: the port does not name one. */
-  readonly directory?: string;
+  readonly directory?: string | undefined;
   /** Routes in addition to those of etcd and of the observer. */
-  readonly routes?: readonly HttpRoute[];
+  readonly routes?: readonly HttpRoute[] | undefined;
   /** Extends the observer's interceptor of calls, for traces. */
   readonly wrapCalls?: ((inner: CallInterceptor) => CallInterceptor) | undefined;
   /** Extends each route for keys, for traces. */
-  readonly wrapKeyRoute?: (inner: HttpRoute) => HttpRoute;
+  readonly wrapKeyRoute?: ((inner: HttpRoute) => HttpRoute) | undefined;
   /** Number of other nodes, for which file descriptors are reserved. */
-  readonly peers?: number;
+  readonly peers?: number | undefined;
 }
 
 /** Creates what takes the place of the sockets in a simulation. */

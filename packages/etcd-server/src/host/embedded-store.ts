@@ -225,7 +225,12 @@ function parseServe(serve: ServeOptions, id: string): ClientPortOptions {
   return {
     addresses: [{ host, port, option: 'serve.port' }],
     // Any page that the developer visits could otherwise change the data.
-    security: { tls: tls && parseTls(tls), tokens, operatorTokens, refusesWebPages: true },
+    security: {
+      tls: tls === undefined ? undefined : parseTls(tls),
+      tokens,
+      operatorTokens,
+      refusesWebPages: true,
+    },
   };
 }
 

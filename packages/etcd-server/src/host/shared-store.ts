@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
-import { describeThrown, parseInteger } from '@synod/core/toolkit';
+import { describeThrown, parseInteger, withoutUndefined } from '@synod/core/toolkit';
 import type { Client, CloseOptions } from '@synod/etcd-client';
 import { createClient, openChannels } from '@synod/etcd-client/internal/wire';
 import type { NodeSettings } from '@synod/node';
@@ -39,7 +39,7 @@ export async function shareStore(
   const channels = openChannels(`${host.includes(':') ? `[${host}]` : host}:${port}`);
   const client = createClient(
     channels.map((channel) => leases.wrap(channel)),
-    { token, ...options.client },
+    { token, ...withoutUndefined(options.client ?? {}) },
   );
   const ending = new AbortController();
   const { signal } = ending;

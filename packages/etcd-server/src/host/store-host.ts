@@ -24,7 +24,7 @@ export interface StoreHostOptions {
   readonly id: NodeId;
   readonly settings: StoreSettings;
   /** Provides status, metrics and the routes for operators. Default: none, and no telemetry is loaded. */
-  readonly observer?: StoreObserver;
+  readonly observer?: StoreObserver | undefined;
   /** Created with the same id, settings and observer. Default: no port, and its code is not loaded. */
   readonly port?: ClientPort | undefined;
   /** Names and peer URLs of members, for the time until they have published them. */

@@ -19,7 +19,7 @@ export interface TlsPolicy {
 export interface PortTls {
   readonly key: string | Buffer;
   readonly cert: string | Buffer;
-  readonly ca?: string | Buffer;
+  readonly ca?: string | Buffer | undefined;
 }
 
 /** TLS and token settings of a client port. */

@@ -30,12 +30,12 @@ import { type KvContents, StoreBuilder, setupRecords } from './store/store-build
 /** Options of a store. */
 export interface KvOptions {
   /** Lets tests reach `kvLimits.scannedKeysMax` with few keys. */
-  readonly scannedKeysMax?: number;
+  readonly scannedKeysMax?: number | undefined;
 }
 
 /**
  * Callbacks for {@link KvStateMachine.subscribe}. Called synchronously on every node; they must not call `apply`. Their
- * errors are ignored, because a listener on one node must not affect a command that all nodes apply.
+ * errors only cause a warning, because a listener on one node must not affect a command that all nodes apply.
  */
 export interface KvListener {
   /** Called for each new revision, with the changes in the order of the operations. */

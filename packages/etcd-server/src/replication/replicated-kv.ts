@@ -32,14 +32,14 @@ export interface WriteOptions {
   /** Time limit in milliseconds. The server's request timeout is the default and the maximum. */
   readonly timeoutMs?: number | undefined;
   /** Whether the command may use the reserved space when the disk is full, as deletions do. Default `false`. */
-  readonly freesSpace?: boolean;
+  readonly freesSpace?: boolean | undefined;
   /**
    * Refuses the command with `NO_SPACE` if the store is larger than this limit when the command is applied. Default: no
    * limit.
    */
   readonly quotaBytes?: number | undefined;
   /** Returns the user whose permissions were checked when the command was created. Default: none. */
-  readonly user?: () => string | undefined;
+  readonly user?: (() => string | undefined) | undefined;
   /** Awaited before each attempt but the first. One change of the metadata can make thousands of writes start over. */
   readonly beforeRetry?: (() => Promise<void>) | undefined;
 }

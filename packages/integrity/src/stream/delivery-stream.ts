@@ -20,14 +20,14 @@ export interface StreamOptions {
    * The stream fails when its peer has been silent for this long, in ms. An idle peer sends a heartbeat every second.
    * At least 3000. Default 30,000.
    */
-  readonly deadAfterMs?: number;
+  readonly deadAfterMs?: number | undefined;
   /** Maximum size of a datagram in bytes, from 1200 to 65,000. Default 1200, which fits every IPv6 path. */
-  readonly datagramBytesMax?: number;
+  readonly datagramBytesMax?: number | undefined;
   /**
    * By default, a side that has read to the end, and has neither written nor been piped into, ends its own direction
    * too. Set this to `true` to begin an answer later, as with `node:net`. You must then call `end()`.
    */
-  readonly allowHalfOpen?: boolean;
+  readonly allowHalfOpen?: boolean | undefined;
 }
 
 /** Options of a {@link DeliveryStream}. */
@@ -38,7 +38,7 @@ export interface DeliveryStreamOptions extends StreamOptions {
    */
   readonly send: (datagram: Uint8Array) => void;
   /** Whether to wait silently and without a time limit for a peer. Set it on at most one side. Default `false`. */
-  readonly listen?: boolean;
+  readonly listen?: boolean | undefined;
 }
 
 type Callback = (error?: Error | null) => void;

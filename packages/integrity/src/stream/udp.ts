@@ -6,9 +6,9 @@ import { DeliveryStream, type StreamOptions, streamOptionNames } from './deliver
 /** Options of {@link udpStream}. */
 export interface UdpStreamOptions extends StreamOptions {
   /** Port of the peer. Without it, the stream waits for the first peer that connects to the socket. */
-  readonly port?: number;
+  readonly port?: number | undefined;
   /** Name or address of the peer. Default: this machine. */
-  readonly host?: string;
+  readonly host?: string | undefined;
 }
 
 /** Holds the datagrams that arrive while the process is busy. The operating system may grant less. */

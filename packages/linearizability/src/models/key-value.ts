@@ -45,7 +45,7 @@ export type KeyValueOutput = string | boolean | null;
 /** Options of {@link keyValue}. */
 export interface KeyValueOptions {
   /** Value that a get returns for a key that does not exist. Default `null`; some stores return `''`. */
-  readonly absent?: string | null;
+  readonly absent?: string | null | undefined;
 }
 
 /**

@@ -25,12 +25,12 @@ export interface PictureOptions<Input, Output> {
    * Partition to draw, from the result. Default: the partition that fails, else the first with the verdict `unknown`,
    * else the first.
    */
-  readonly partition?: PartitionReport<Input, Output>;
+  readonly partition?: PartitionReport<Input, Output> | undefined;
   /**
    * Approximate maximum number of operations to draw, 1 or more. The operations around the failure are drawn, or the
    * last operations if nothing fails. Default 200.
    */
-  readonly operationsMax?: number;
+  readonly operationsMax?: number | undefined;
 }
 
 const defaultOperationsMax = 200;

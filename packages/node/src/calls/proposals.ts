@@ -51,7 +51,7 @@ export interface ChangeOptions extends CallOptions {
    * This keeps two operators who change the members at the same time from undoing each other's change. Take
    * `membershipIndex` and the members from the same engine status, and only once that index is committed.
    */
-  readonly ifMembershipIndex?: LogIndex;
+  readonly ifMembershipIndex?: LogIndex | undefined;
 }
 
 /** Result of a command that was committed and applied here. */

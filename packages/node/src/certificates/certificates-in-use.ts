@@ -40,7 +40,7 @@ export type CertificateEvent = { readonly use: string } & (
 /** In PEM: this process's own chain, and the authorities that it trusts. */
 export interface Certificates {
   readonly cert?: Pem;
-  readonly ca?: Pem | readonly Pem[];
+  readonly ca?: Pem | readonly Pem[] | undefined;
 }
 
 interface Followed {

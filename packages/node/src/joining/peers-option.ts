@@ -1,6 +1,6 @@
 /** Derives the voters and the addresses of a node from its options `peers`, `address` and `join`. */
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { describeValue, parseNodeId, parseObject, parseString } from '@synod/core/toolkit';
+import { checkPeers, parseString } from '@synod/core/toolkit';
 import { type KnownMembers, type NodeUrls, parseAddress } from '../contracts/addresses.js';
 import type { CommonNodeOptions, InternalNodeOptions } from '../node-options.js';
 
@@ -38,15 +38,13 @@ export function listFounders(options: CommonNodeOptions): Pick<InternalNodeOptio
 
 function idsOf(peers: CommonNodeOptions['peers']): readonly NodeId[] | undefined {
   if (peers === undefined) return undefined;
-  const ids = Object.keys(parseObject(peers, 'peers'));
-  if (Array.isArray(peers) || ids.length === 0)
+  checkPeers(peers);
+  const ids = Object.keys(peers);
+  if (ids.length === 0)
     throw new InvalidArgumentError(
-      `peers is ${describeValue(peers)}: it must have a property for each node, such as { n1: 'ws://10.0.0.1:7000' }`,
+      "peers is empty: it must have a property for each node, such as { n1: 'ws://10.0.0.1:7000' }",
     );
-  for (const id of ids) {
-    parseNodeId(id, 'an id in peers');
-    parseString(peers[id], `the address of ${id}`);
-  }
+  for (const id of ids) parseString(peers[id], `the address of ${id}`);
   return ids;
 }
 

@@ -13,7 +13,7 @@ import {
   votersOf,
   writeMembership,
 } from '@synod/core';
-import { entryBytes, entryDataBytesMax, parseInteger, parseKnown } from '@synod/core/toolkit';
+import { entryBytes, entryDataBytesMax, parseInteger, parseKnown, type Resolved } from '@synod/core/toolkit';
 
 /** Limits of one node. All have defaults. */
 export interface NodeLimits {
@@ -66,7 +66,7 @@ export interface NodeLimits {
 }
 
 /** Limits with the defaults filled in. */
-export type Limits = Readonly<Record<keyof NodeLimits, number>>;
+export type Limits = Resolved<NodeLimits>;
 
 /** Limits of transport and storage. */
 export interface ExternalLimits {

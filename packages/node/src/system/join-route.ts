@@ -48,11 +48,12 @@ const nonceMs = 10_000;
  */
 export async function describeCluster(
   address: string,
-  options: PeerCredentials & { readonly id?: NodeId } = {},
+  options: PeerCredentials & { readonly id?: NodeId | undefined } = {},
 ): Promise<MemberList> {
   const { id, token, tls } = parseKnown(options, 'options', ['token', 'tls', 'id']);
   parseAddress(address, 'address');
-  return await askToJoin(address, { type: 'describe', id }, { token, tls: tls && loadTls(tls, 'tls') });
+  const loaded = tls === undefined ? undefined : loadTls(tls, 'tls');
+  return await askToJoin(address, { type: 'describe', id }, { token, tls: loaded });
 }
 
 /** Sends one request, and answers the member's challenge. */

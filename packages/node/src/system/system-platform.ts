@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { BlockList, isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, type NodeId, Random, SynodError } from '@synod/core';
-import { describeValue, parseKnown } from '@synod/core/toolkit';
+import { describeValue, type Optional, parseKnown } from '@synod/core/toolkit';
 import { openWalDirectory, processTable, type WalStorage } from '@synod/storage-wal';
 import {
   createWebSocketTransport,
@@ -62,7 +62,7 @@ export interface SystemPlatformOptions extends PeerCredentials {
    */
   readonly insecureAllowAnyPeer?: boolean | undefined;
   /** Limits of the transport that differ from its defaults. */
-  readonly limits?: Partial<TransportLimits> | undefined;
+  readonly limits?: Optional<TransportLimits> | undefined;
   /** Time between the transport's heartbeats in milliseconds. A peer is considered dead after three. Default 1000. */
   readonly heartbeatMs?: number | undefined;
 }
@@ -157,7 +157,7 @@ export async function openSystemPlatform(
   // Events are kept until the node listens, because the storage reports what it found while it recovered.
   const early: PlatformEvent[] = [];
   let listener = (event: PlatformEvent): void => void early.push(event);
-  const loaded = options.tls && loadTls(options.tls, 'tls');
+  const loaded = options.tls === undefined ? undefined : loadTls(options.tls, 'tls');
   const tls = loaded && withoutSource(loaded);
   const route = new JoinRoute(options);
   const transport = createWebSocketTransport({
@@ -172,8 +172,8 @@ export async function openSystemPlatform(
     onEvent: (event) => listener(event),
     ...(token === undefined ? {} : { token }),
     ...(tls === undefined ? {} : { tls }),
-    ...(limits === undefined ? {} : { limits }),
-    ...(heartbeatMs === undefined ? {} : { heartbeatMs }),
+    limits,
+    heartbeatMs,
   });
   const exposed = exposedHost(options);
   if (exposed !== undefined && options.insecureAllowAnyPeer !== true) throw new UnprotectedNodeError(exposed);

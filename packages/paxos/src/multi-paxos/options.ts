@@ -5,22 +5,22 @@ import {
   type SharedSettings,
   type StartOptions,
 } from '@synod/core/engine-parts';
-import { entryDataBytesMax, parseInteger, resolveSizes } from '@synod/core/toolkit';
+import { entryDataBytesMax, parseInteger, type Resolved, resolveSizes } from '@synod/core/toolkit';
 import type { QuorumRule } from '../quorum-system.js';
 
 /** Protocol timing and limits. The defaults suit a cluster on one site with ticks of 50 ms. */
 export interface MultiPaxosLimits extends SharedLimits {
   /** Maximum bytes of values in one message; a longer single value is sent alone. Default 1 MiB. */
-  readonly acceptBytesMax?: number;
+  readonly acceptBytesMax?: number | undefined;
   /** Maximum number of unanswered accept messages to one acceptor. Default 64. */
-  readonly acceptsInFlightMax?: number;
+  readonly acceptsInFlightMax?: number | undefined;
   /** Maximum number of proposed slots that are not decided yet; further commands wait. Default 10 000. */
-  readonly windowSlotsMax?: number;
+  readonly windowSlotsMax?: number | undefined;
   /**
    * The quorum rule. It must be the same on every node of the group and can never change. A membership change that does
    * not fit the rule is refused. Default: majorities in both phases.
    */
-  readonly quorums?: QuorumRule;
+  readonly quorums?: QuorumRule | undefined;
 }
 
 /** Options of `createMultiPaxosEngine`. Only `id` and `members` are required. */
@@ -36,7 +36,7 @@ export const ownOptionNames: readonly (keyof MultiPaxosLimits)[] = [
 
 /** Validated limits with all defaults applied. */
 export type MultiPaxosSettings = SharedSettings &
-  Required<Pick<MultiPaxosLimits, 'acceptBytesMax' | 'acceptsInFlightMax' | 'windowSlotsMax' | 'quorums'>>;
+  Resolved<Pick<MultiPaxosLimits, 'acceptBytesMax' | 'acceptsInFlightMax' | 'windowSlotsMax' | 'quorums'>>;
 
 /**
  * An acceptor votes at most this many slots beyond its decided index. This limit is larger than any proposer's window,

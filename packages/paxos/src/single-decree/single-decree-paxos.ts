@@ -27,6 +27,7 @@ import {
   parseKnown,
   parseNodeId,
   parseObject,
+  type Resolved,
   unreachable,
 } from '@synod/core/toolkit';
 import { isPlausibleBallot, nextBallot, ordinalOf } from '../ballot.js';
@@ -121,19 +122,19 @@ export interface SingleDecreeStatus {
 /** Limits of a single-decree Paxos node. All have defaults. */
 export interface SingleDecreeLimits {
   /** Ticks after which an unanswered request is retransmitted, at least 1. Default 4. */
-  readonly resendTicks?: number;
+  readonly resendTicks?: number | undefined;
   /**
    * Maximum backoff after the proposer's first preemption by a higher ballot, in ticks. At least 1. The backoff is
    * random, and its maximum doubles with each further preemption. Default 2.
    */
-  readonly backOffTicks?: number;
+  readonly backOffTicks?: number | undefined;
   /** Upper limit of the backoff in ticks, at least `backOffTicks`. Default 64. */
-  readonly backOffTicksMax?: number;
+  readonly backOffTicksMax?: number | undefined;
   /**
    * Maximum size of a value in bytes. Larger values are refused, and this node does not vote for them when others
    * propose them. Default 1 MiB.
    */
-  readonly valueBytesMax?: number;
+  readonly valueBytesMax?: number | undefined;
 }
 
 /** Options of a single-decree Paxos node: its id, members, recovered state and limits. */
@@ -144,15 +145,15 @@ export interface SingleDecreeStart {
   /** Id of this node. It must be a member. */
   readonly id: NodeId;
   /** The quorum rule, the same on every node. Default: majorities in both phases. */
-  readonly quorums?: QuorumRule;
+  readonly quorums?: QuorumRule | undefined;
   /** The last durable record of this node. Omit it only for a node that has never saved one. */
-  readonly recovered?: Uint8Array;
+  readonly recovered?: Uint8Array | undefined;
   /** Random seed for this node's backoff. It must differ between nodes. Default: the id. */
-  readonly seed?: number | string;
+  readonly seed?: number | string | undefined;
 }
 
 /** Validated limits with all defaults applied. */
-type SingleDecreeSettings = Required<SingleDecreeLimits>;
+type SingleDecreeSettings = Resolved<SingleDecreeLimits>;
 
 /**
  * Validates options and applies defaults.
@@ -327,7 +328,7 @@ export class SingleDecreePaxos {
    * @param options - With `untimed`, the timers, the random numbers and the number of saves are left out. Nodes with equal
    * digests then behave the same until a timeout expires, which a model checker controls.
    */
-  fingerprint(options: { readonly untimed?: boolean } = {}): Fingerprint {
+  fingerprint(options: { readonly untimed?: boolean | undefined } = {}): Fingerprint {
     const digest = new FingerprintBuilder();
     const isTimed = options.untimed !== true;
     const { acceptor, proposer, learner } = this.#parts;

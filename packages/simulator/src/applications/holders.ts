@@ -1,4 +1,6 @@
 /** The rules of locks and leaderships, and of the runs and parts of jobs. They wrap a client, so they hold for whatever an application does with it. */
+
+import { withoutUndefined } from '@synod/core/toolkit';
 import type { Client, Lock, LockOptions, Ownership } from '@synod/etcd-client';
 import type { Deployment } from './deployment.js';
 import type { Process } from './host.js';
@@ -64,13 +66,13 @@ export class Holders {
         const checked: typeof work = (run) => owning(name, run, work, options?.ttlMs);
         return client.schedule(name, expression, options?.overlap === 'allowAll' ? work : checked, {
           processName,
-          ...options,
+          ...withoutUndefined(options ?? {}),
         });
       },
       share: (name, parts, work, options) => {
         const checked: typeof work = (part, given) =>
           owning(`${name}${partMark}${part}`, given, (each) => work(part, each), options?.ttlMs);
-        return client.share(name, parts, checked, { processName, ...options });
+        return client.share(name, parts, checked, { processName, ...withoutUndefined(options ?? {}) });
       },
       lock: async (name, options) => begin(name, await client.lock(name, options), options).lock,
       tryLock: async (name, options) => {

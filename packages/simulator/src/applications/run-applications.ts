@@ -29,7 +29,7 @@ export interface ApplicationRunOptions {
   /** Called once for each run. Returns the application of all processes. */
   readonly createApplication: (stage: Stage) => Application;
   /** Least time from the end of the last fault to the shutdown, in milliseconds. Default: until all duties are done. */
-  readonly calmMs?: number;
+  readonly calmMs?: number | undefined;
   /** Receives the log of the run, line by line. */
   readonly log?: LogListener | undefined;
   /** Receives the recording of all engines, block by block. */

@@ -10,6 +10,7 @@ import {
   parseKnown,
   parseObject,
   printLine,
+  type Resolved,
 } from '@synod/core/toolkit';
 
 /** A result that a handler can return: any plain data, but no promise. */
@@ -131,7 +132,7 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old> 
    * Handlers of timers. Each changes the state. If a handler throws, its changes are discarded, and it runs again after
    * 100 ms. The delay doubles with each failure, up to ten seconds.
    */
-  readonly timers?: TimerHandlers<State, Timers>;
+  readonly timers?: TimerHandlers<State, Timers> | undefined;
   /**
    * Handlers of commands. Each changes the state in place and returns a result. If a handler throws, its changes are
    * discarded, and the call fails. The node keeps running.
@@ -139,34 +140,34 @@ export interface MachineDefinition<State extends object, Timers, Commands, Old> 
   readonly commands: Commands &
     Record<string, (state: State, input: never, context: CommandContext<Timers>) => Result>;
   /** Validators of inputs. They run on the node that receives the call, before the command is sent. */
-  readonly schemas?: CommandSchemas<NoInfer<Commands>>;
+  readonly schemas?: CommandSchemas<NoInfer<Commands>> | undefined;
   /** Names of the commands that delete data. They are accepted even on a full disk, which they can thereby free. */
-  readonly freeingCommands?: readonly string[];
+  readonly freeingCommands?: readonly string[] | undefined;
   /**
    * Number of this version. Raise it when the form or meaning of the data changes. A new or edited handler needs no
    * new version. Default: the version of `previous` plus 1, or 1 without `previous`.
    */
-  readonly version?: number;
+  readonly version?: number | undefined;
   /**
    * The previous version of the machine. It stays active until all nodes have the new version. After that, it is
    * needed only to open old backups.
    */
-  readonly previous?: Machine<Old, unknown>;
+  readonly previous?: Machine<Old, unknown> | undefined;
   /**
    * Converts the state of the previous version. It runs on the leader. Default: keeps the old state, and adds any new
    * keys with their initial values.
    */
-  readonly migrate?: (old: Old) => State;
+  readonly migrate?: ((old: Old) => State) | undefined;
   /**
    * Receives the lines that handlers write with `log` of their context. It runs on the leader.
-   * Its errors are ignored. Default: prints the time, the handler and the message.
+   * Its errors only cause a process warning. Default: prints the time, the handler and the message.
    */
-  readonly log?: (line: LogLine) => void;
+  readonly log?: ((line: LogLine) => void) | undefined;
 }
 
 /** A state machine, for `open`, `openCluster` and `play`. */
 export interface Machine<State, Commands>
-  extends Required<
+  extends Resolved<
     Pick<MachineDefinition<object, never, never, never>, 'freeingCommands' | 'version' | 'log'>
   > {
   /** State of a new cluster. */
@@ -186,14 +187,14 @@ export interface Machine<State, Commands>
 /** Options of a call. */
 export interface CallOptions {
   /** Time limit in milliseconds, including elections and retries. Default 10 000. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Aborts the call. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /**
    * Idempotency key, for callers that may repeat a request after this process has stopped: within ten minutes, a call
    * with the same key returns the first result instead of executing the command again. 1 to 256 characters.
    */
-  readonly key?: string;
+  readonly key?: string | undefined;
 }
 
 /** Functions that call the commands of a machine. */

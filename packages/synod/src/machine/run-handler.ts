@@ -1,7 +1,7 @@
 /** Runs handlers on the state. */
 import { format } from 'node:util';
 import { InvalidArgumentError, Random } from '@synod/core';
-import { describeAsyncValue, describeValue } from '@synod/core/toolkit';
+import { describeAsyncValue, describeValue, guarded } from '@synod/core/toolkit';
 import { NotDeterministicError } from '../errors.js';
 import type { Container } from '../state/container.js';
 import { copyPlain } from '../state/plain-data.js';
@@ -93,16 +93,13 @@ function contextOf(run: HandlerRun, changes: TimerChange[]): object {
       random ??= new Random(index);
       return random.float();
     },
-    log: (...values: unknown[]) => {
-      try {
-        // This also handles the rejection of an asynchronous logger.
-        describeAsyncValue(run.context.log({ handler: run.name, now, index, message: format(...values) }));
-      } catch {
-        // A broken logger must not fail the call.
-      }
-    },
+    log: (...values: unknown[]) =>
+      runLogger(() => run.context.log({ handler: run.name, now, index, message: format(...values) })),
   };
 }
+
+/** A broken logger must not fail the call. */
+const runLogger = guarded('the log of a machine', (write: () => unknown) => write());
 
 function changeOf(run: HandlerRun, name: string, input: unknown, ms: number | undefined): TimerChange {
   const { timers } = run.context;

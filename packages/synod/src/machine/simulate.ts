@@ -33,13 +33,13 @@ export interface SimulateOptions<State, Commands> {
    * @param state - The state, which cannot be changed.
    * @returns `true` or `undefined` if the state is right. Otherwise `false`, or what is wrong. It may also throw.
    */
-  readonly check?: (state: State) => unknown;
+  readonly check?: ((state: State) => unknown) | undefined;
   /** Consensus protocol. Default `raft`. */
-  readonly engine?: EngineKind;
+  readonly engine?: EngineKind | undefined;
   /** A range of seeds: `[1, 3]` is three runs with different faults, and `[3]` is the last of them. Default 1 to 10. */
-  readonly seeds?: readonly [first: number, last?: number];
+  readonly seeds?: readonly [first: number, last?: number] | undefined;
   /** How long faults are injected in each run, in virtual seconds. Default 5. Longer runs find rarer bugs. */
-  readonly seconds?: number;
+  readonly seconds?: number | undefined;
 }
 
 /** Result of a simulation without a failure. */

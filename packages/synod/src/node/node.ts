@@ -10,18 +10,18 @@ export interface ReadOptions extends Omit<CallOptions, 'key'> {
    * always reflects earlier calls made on this node. Default 0: the answer reflects every command that was answered on
    * any node.
    */
-  readonly staleMs?: number;
+  readonly staleMs?: number | undefined;
 }
 
 /** Options of {@link Node.watch}. */
 export interface WatchOptions {
   /** Ends the watch. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /**
    * The watch throws a `StaleError` when it cannot confirm that it is at most this many milliseconds out of date, as
    * when it is cut off from the cluster. With `Infinity` it waits instead. Default 10 000.
    */
-  readonly staleMs?: number;
+  readonly staleMs?: number | undefined;
 }
 
 /** Options of {@link Node.events}. */

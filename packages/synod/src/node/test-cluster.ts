@@ -15,7 +15,7 @@ import type { Node } from './node.js';
  */
 export interface ClusterOptions extends SettingOptions<NodeSettings> {
   /** Number of nodes, 1 to 9. They are called `n1`, `n2` and so on. Default 3. */
-  readonly size?: number;
+  readonly size?: number | undefined;
 }
 
 /** A cluster in this process. */

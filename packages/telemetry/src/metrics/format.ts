@@ -17,7 +17,7 @@ export type MetricValues = { readonly [Name in MetricName]?: MetricValue | Itera
 /** Options of {@link formatMetrics}. */
 export interface FormatOptions {
   /** Whether to add the metrics whose names start with `etcd_`. Default `false`. */
-  readonly etcdNames?: boolean;
+  readonly etcdNames?: boolean | undefined;
 }
 
 /** The `Content-Type` of formatted metrics. */

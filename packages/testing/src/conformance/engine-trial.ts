@@ -17,15 +17,15 @@ import { SteppedCluster, type SteppedClusterOptions } from '../stepped/stepped-c
 /** Engine limits that some test cases set to small values. Omitted limits have the engine's default. */
 export interface ConformanceLimits {
   /** Maximum length of a command in bytes. */
-  readonly entryBytesMax?: number;
+  readonly entryBytesMax?: number | undefined;
   /** Maximum total size of uncommitted commands in bytes. */
-  readonly uncommittedBytesMax?: number;
+  readonly uncommittedBytesMax?: number | undefined;
   /** Maximum number of reads that wait for a barrier. */
-  readonly pendingReadsMax?: number;
+  readonly pendingReadsMax?: number | undefined;
   /** Number of saves that the engine returns before it waits for a receipt. */
-  readonly savesInFlightMax?: number;
+  readonly savesInFlightMax?: number | undefined;
   /** Number of entries that are kept in the log after a snapshot covers them. */
-  readonly retainedEntries?: number;
+  readonly retainedEntries?: number | undefined;
 }
 
 /** The engine under test. */

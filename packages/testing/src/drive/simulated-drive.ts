@@ -19,15 +19,15 @@ import {
 /** Options of a simulated drive. */
 export interface DriveOptions {
   /** Decides which unsynced data a crash keeps. Default: seed 0. */
-  readonly random?: Random;
+  readonly random?: Random | undefined;
   /** Size in bytes of the blocks that are written atomically, at least 1. Default 512. */
-  readonly blockBytes?: number;
+  readonly blockBytes?: number | undefined;
   /**
    * Decides when an operation completes: calls `done` at some later time, or never. Default: in a microtask.
    *
    * @param done - Completes it.
    */
-  readonly pace?: (operation: DriveOperation, done: () => void) => void;
+  readonly pace?: ((operation: DriveOperation, done: () => void) => void) | undefined;
 }
 
 /**

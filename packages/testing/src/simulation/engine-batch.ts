@@ -21,9 +21,9 @@ export interface EngineSimulationOptions<
 > extends Subject<Message, Machine, Input, Output>,
     ScriptOptions {
   /** First and last seed. Default: 1 to 20. */
-  readonly seeds?: readonly [first: number, last: number];
+  readonly seeds?: readonly [first: number, last: number] | undefined;
   /** Whether to shrink the script of a failed seed. Default: yes. */
-  readonly shrinks?: boolean;
+  readonly shrinks?: boolean | undefined;
 }
 
 /** Sums over the runs of a batch of seeds. */

@@ -76,7 +76,8 @@ export function runScript<Message extends EngineMessage, Machine extends StateMa
   parseKnown(options, 'options', ['onInput']);
   parseObject(script, 'script');
   parseObject(subject, 'subject');
-  const cluster = new SimulatedCluster(script, subject, options);
+  // The cluster passes on only messages of the subject's engine.
+  const cluster = new SimulatedCluster(script, subject, options as RunOptions<EngineMessage>);
   const faults = new Faults(cluster);
   let finding: Finding | undefined;
   try {

@@ -13,9 +13,9 @@ import type { Subject } from './subject.js';
 /** Limits of a reduction. */
 export interface ShrinkOptions {
   /** Maximum number of runs. Default 400. */
-  readonly runsMax?: number;
+  readonly runsMax?: number | undefined;
   /** Maximum number of events over all runs. Default 20 million. */
-  readonly eventsMax?: number;
+  readonly eventsMax?: number | undefined;
 }
 
 /** Runs a smaller script and returns whether it violates the same invariant. */

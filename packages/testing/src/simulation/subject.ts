@@ -176,7 +176,9 @@ export interface Subject<Message extends EngineMessage, Machine extends StateMac
 /** Callbacks during a run. */
 export interface RunOptions<Message extends EngineMessage> {
   /** Called with every input just before the engine processes it. `starts` is the number of the node's starts. */
-  onInput?(atUs: number, node: NodeId, starts: number, input: EngineStep<Message>): void;
+  readonly onInput?:
+    | ((atUs: number, node: NodeId, starts: number, input: EngineStep<Message>) => void)
+    | undefined;
 }
 
 /** A subject as the simulated cluster sees it. The cluster does not look into messages, requests and answers. */

@@ -51,7 +51,7 @@ export class ExchangeError extends SynodError {
     peer: NodeId,
     method: string,
     failure: Failure,
-    details: { readonly remote?: boolean; readonly cause?: unknown } = {},
+    details: { readonly remote?: boolean | undefined; readonly cause?: unknown } = {},
   ) {
     super({ ...failure, cause: details.cause });
     this.peer = peer;

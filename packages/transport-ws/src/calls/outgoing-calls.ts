@@ -10,11 +10,11 @@ import type { ExchangeItem, ExchangeLink, Failure } from './exchange-items.js';
 /** Timeout and abort signal of a call. */
 export interface CallOptions {
   /** Milliseconds until the call fails with `TIMED_OUT`, rounded up. 1 to 2^31 - 1. Default: `limits.callTimeoutMs`. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** The deadline on the transport's clock, for example the deadline of the incoming call that is being handled. */
-  readonly deadline?: number;
+  readonly deadline?: number | undefined;
   /** Cancels the call when aborted. The signal of the peer's handler is aborted, too. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 interface OpenCall {

@@ -26,23 +26,23 @@ export interface TransportTls {
    * Whether connecting nodes must present a certificate, too (mutual TLS). With `false`, only a token can authenticate
    * a connecting node. Default `true`.
    */
-  readonly mutual?: boolean;
+  readonly mutual?: boolean | undefined;
   /** Minimum TLS version. Default `TLSv1.2`. */
-  readonly minVersion?: 'TLSv1.2' | 'TLSv1.3';
+  readonly minVersion?: 'TLSv1.2' | 'TLSv1.3' | undefined;
   /** Newest version of TLS that is accepted. Default `TLSv1.3`. */
-  readonly maxVersion?: 'TLSv1.2' | 'TLSv1.3';
+  readonly maxVersion?: 'TLSv1.2' | 'TLSv1.3' | undefined;
   /** Cipher suites, as an OpenSSL cipher list. Default: those of Node.js. */
-  readonly ciphers?: string;
+  readonly ciphers?: string | undefined;
   /**
    * Decides whether a validly signed certificate belongs to a given peer. Use this option if your certificates do not
    * contain node ids. If the function throws, the certificate is refused. Default: the certificate must name the peer.
    */
-  readonly acceptsCertificate?: (certificate: X509Certificate, peer: NodeId) => boolean;
+  readonly acceptsCertificate?: ((certificate: X509Certificate, peer: NodeId) => boolean) | undefined;
   /**
    * Whether to skip certificate verification. Connections are then encrypted, but not protected against an active
    * man-in-the-middle. Default `false`.
    */
-  readonly insecureSkipVerify?: boolean;
+  readonly insecureSkipVerify?: boolean | undefined;
 }
 
 const tlsNames: readonly (keyof TransportTls)[] = [

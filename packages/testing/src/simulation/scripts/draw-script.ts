@@ -36,11 +36,11 @@ export interface ScriptOptions {
    */
   readonly ticks?: number | undefined;
   /** Kinds of faults that may occur. Default: all. */
-  readonly faults?: readonly FaultKind[];
+  readonly faults?: readonly FaultKind[] | undefined;
   /** Number of nodes. Default: 3 or 5, drawn from the seed. */
   readonly nodes?: number | undefined;
   /** Maximum number of client requests during the fault injection phase. Default: unlimited. */
-  readonly requestsMax?: number;
+  readonly requestsMax?: number | undefined;
 }
 
 /** How many faults a run has. */
