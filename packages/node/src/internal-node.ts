@@ -15,6 +15,7 @@ import {
 } from '@synod/core';
 import {
   BytePool,
+  guarded,
   parseBytes,
   parseFunction,
   parseFunctions,
@@ -43,7 +44,6 @@ import type { NodeSettings } from './settings/settings.js';
 import type { NodeState } from './shared-parts/lifecycle.js';
 import { countersOf, type NodeCounters, type NodeStatus, statusOf } from './status/node-status.js';
 import { describeWaiting, type PeerProblems, waitingReport } from './status/waiting-report.js';
-import { guarded } from './tasks/listener-warning.js';
 
 /** Maximum time to wait until another node has taken over the leadership, in milliseconds. */
 const transferMs = 1500;

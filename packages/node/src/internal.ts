@@ -66,5 +66,4 @@ export { describeCluster } from './system/join-route.js';
 export { warn, warnOfFailure, warnOfLowMemory } from './system/node-warnings.js';
 export { simulated, simulatedParts } from './system/simulated-parts.js';
 export { isLoopback } from './system/system-platform.js';
-export { guarded } from './tasks/listener-warning.js';
 export { WorkQueue } from './tasks/scheduler.js';

@@ -8,8 +8,7 @@ import type {
   LogPosition,
   NodeId,
 } from '@synod/core';
-import { parseFunction } from '@synod/core/toolkit';
-import { guarded } from '../tasks/listener-warning.js';
+import { guarded, parseFunction } from '@synod/core/toolkit';
 import type { PlatformEvent } from './platform.js';
 
 /** An event of the node itself. */

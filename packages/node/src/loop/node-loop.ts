@@ -32,7 +32,7 @@ import {
   type Transport,
   type TransportHandler,
 } from '@synod/core';
-import { deferred, entryBytes } from '@synod/core/toolkit';
+import { deferred, entryBytes, guarded } from '@synod/core/toolkit';
 import { readStateMessage } from '../applying/state-check.js';
 import type { PeerCalls } from '../calls/peer-calls.js';
 import { ClosedError, ReplicaFailedError } from '../contracts/errors.js';
@@ -46,7 +46,6 @@ import { fingerprintOf } from '../identity/stored-identity.js';
 import type { Limits } from '../settings/limits.js';
 import { readSnapshotMessage } from '../snapshots/snapshot-messages.js';
 import { hasReserveFor } from '../storage-faults/reserve.js';
-import { guarded } from '../tasks/listener-warning.js';
 import { createParts, type NodeParts } from './node-parts.js';
 import type { RecoveredNode } from './recovery.js';
 import { Ticker } from './ticker.js';

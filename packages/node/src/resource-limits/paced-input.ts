@@ -3,7 +3,7 @@ import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { scheduler as eventLoop } from 'node:timers/promises';
-import { guarded } from '../tasks/listener-warning.js';
+import { guarded } from '@synod/core/toolkit';
 import { Scheduler } from '../tasks/scheduler.js';
 import { systemClock } from '../tasks/system-clock.js';
 import { memoryShare } from './process-memory.js';

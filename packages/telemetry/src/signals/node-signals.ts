@@ -2,8 +2,9 @@
 
 import { randomUUID } from 'node:crypto';
 import type { NodeId } from '@synod/core';
+import { guarded } from '@synod/core/toolkit';
 import type { NodeEvent } from '@synod/node';
-import { guarded, type InternalNode } from '@synod/node/internal';
+import type { InternalNode } from '@synod/node/internal';
 import type { Finding, SignalsDocument } from '../documents/explain-documents.js';
 import { systemOf } from '../documents/node-status.js';
 import type { EventDocument } from '../documents/status-documents.js';
