@@ -6,11 +6,14 @@
  */
 import type { LogIndex, NodeId, VoteResult } from '@synod/core';
 import {
+  backOffElections,
   diskStalls,
   explainRepair,
   isBoundByLease,
   Lease,
+  noteLateVote,
   resetElectionClock,
+  tickElectionClock,
 } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
 import { appendNoop } from './leading.js';
@@ -31,9 +34,7 @@ import {
 /** Handles one tick of a node that is not the leader. */
 export function tickElection(state: RaftState): void {
   if (wasRemoved(state)) return tickRemoved(state);
-  state.electionElapsed++;
-  if (state.electionElapsed < state.electionTimeout) return;
-  campaign(state, 'the election timeout passed without a leader');
+  if (tickElectionClock(state)) campaign(state, 'the election timeout passed without a leader');
 }
 
 /**
@@ -103,6 +104,7 @@ export function startElection(state: RaftState, reason: string, transfer: boolea
   state.term++;
   state.votedFor = state.id;
   state.hardStateChanged = true;
+  backOffElections(state);
   changeRole(state, 'candidate', reason);
   setLeader(state, undefined);
   requestVotes(state, false, reason, transfer);
@@ -239,6 +241,7 @@ export function receiveVote(state: RaftState, message: Vote): void {
     (state.role === 'pre-candidate' && message.preVote) || (state.role === 'candidate' && !message.preVote);
   const expectedTerm = message.preVote ? state.term + 1 : state.term;
   if (!awaited || (message.granted && message.term !== expectedTerm)) {
+    if (message.granted && !message.preVote) noteLateVote(state);
     ignore(state, message, `a ${state.role} in term ${state.term} is not waiting for this vote`);
     return;
   }

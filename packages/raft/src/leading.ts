@@ -193,6 +193,7 @@ function sendSnapshot(state: RaftState, progress: Progress, meta: SnapshotMeta):
 export function receiveAppendAccepted(state: RaftState, progress: Progress, message: AppendAccepted): void {
   if (message.matchIndex > state.log.lastIndex) return;
   const isNew = progress.accepted(message.matchIndex);
+  if (progress.matchIndex >= state.commitIndex) progress.catchUpIndex = undefined;
   const reached = progress.state !== 'snapshot' || progress.matchIndex + 1 >= state.log.firstIndex;
   if (progress.state !== 'replicate' && reached && (isNew || progress.state === 'probe')) {
     stream(state, message.from, progress);
@@ -277,6 +278,7 @@ export function receiveSnapshotSent(state: RaftState, peer: NodeId, delivered: b
   if (progress === undefined) return;
   progress.sendingRequestedSnapshot = false;
   if (progress.state !== 'snapshot') return;
+  if (!delivered) progress.catchUpIndex = undefined;
   progress.probeFrom(delivered ? progress.nextIndex : progress.matchIndex + 1);
   // The next probe is sent when the follower answers either the snapshot or a heartbeat.
   progress.probeSent = true;

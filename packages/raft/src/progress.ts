@@ -31,6 +31,8 @@ export class Progress {
   heard = true;
   /** Ticks since the last message from the follower. */
   silentTicks = 0;
+  /** Index of the snapshot from which the peer is catching up. The leader keeps the entries after it. */
+  catchUpIndex: LogIndex | undefined = undefined;
   /**
    * Match index at the last heartbeat answer. If the match index is the same at the next answer, appends may have been
    * lost.
@@ -120,6 +122,7 @@ export class Progress {
 
   awaitSnapshot(index: LogIndex): void {
     this.state = 'snapshot';
+    this.catchUpIndex = index;
     this.nextIndex = index + 1;
     this.probeSent = false;
     this.#forgetInFlight();

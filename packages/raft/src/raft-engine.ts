@@ -164,7 +164,7 @@ class RaftEngine implements ConsensusEngine<RaftMessage> {
       case 'applied':
         return markApplied(state, input.through);
       case 'snapshotSaved':
-        return void compactLog(state, state.log, input.meta, input.retainsNothing);
+        return void compactLog(state, state.log, state.progress.all, input.meta, input.retainsNothing);
       case 'snapshotSent':
         return receiveSnapshotSent(state, input.peer, input.delivered);
       case 'changeMembership':

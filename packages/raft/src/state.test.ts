@@ -62,6 +62,9 @@ const stateChanges: Record<keyof RaftState, Change<RaftState>> = {
   ticks: (state) => {
     state.ticks++;
   },
+  electionBackoff: (state) => {
+    state.electionBackoff++;
+  },
   ticksSinceLeader: (state) => {
     state.ticksSinceLeader--;
   },
@@ -188,6 +191,9 @@ const progressChanges: Readonly<Record<string, Change<Progress>>> = {
   },
   heard: (progress) => {
     progress.heard = false;
+  },
+  catchUpIndex: (progress) => {
+    progress.catchUpIndex = 1;
   },
   silentTicks: (progress) => {
     progress.silentTicks++;

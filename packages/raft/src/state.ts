@@ -15,6 +15,7 @@ import {
   type Term,
 } from '@synod/core';
 import {
+  backOffElections,
   type EngineState,
   endTransfer,
   type FollowerReader,
@@ -145,6 +146,7 @@ export function applyLatestMembership(state: RaftState, reason: string): void {
   report(state, { type: 'membershipChanged', membership, index, reason });
   if (state.role === 'leader') {
     state.lease?.restart();
+    state.reads.restart();
     for (const peer of state.peers) {
       if (!state.progress.has(peer))
         state.progress.add(new Progress(peer, state.log.lastIndex, ++state.sessions));
@@ -214,6 +216,7 @@ export function adoptTerm(state: RaftState, term: Term, reason: string): void {
   state.term = term;
   state.votedFor = undefined;
   state.hardStateChanged = true;
+  backOffElections(state);
   becomeFollower(state, undefined, reason);
 }
 
@@ -267,6 +270,7 @@ function refuseUnfinishedChange(state: RaftState, reason: string): void {
 
 /** Sets the leader of the current term. Reads that were forwarded to another leader are refused. */
 export function setLeader(state: RaftState, leader: NodeId | undefined): void {
+  if (leader !== undefined) state.electionBackoff = 0;
   if (state.leader === leader) return;
   state.leader = leader;
   report(state, { type: 'leaderChanged', leader, term: state.term });

@@ -88,7 +88,7 @@ groups:
           severity: critical
         annotations:
           summary: The disk of {{ $labels.instance }} is very slow
-          description: More than 1 % of the syncs take over 250 ms. Requests may time out, and elections may fail. If the node leads, transfer the leadership. Check the kernel log for disk errors, and whether the volume is throttled.
+          description: More than 1 % of the syncs take over 250 ms. Requests may time out, and elections take seconds. If the node leads, transfer the leadership. Check the kernel log for disk errors, and whether the volume is throttled.
       - alert: SynodDiskFull
         expr: synod_storage_full == 1
         for: 0s

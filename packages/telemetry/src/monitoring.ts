@@ -134,7 +134,8 @@ export const alertDefinitions: readonly AlertDefinition[] = [
     expr: 'histogram_quantile(0.99, rate(synod_storage_sync_duration_seconds_bucket[5m])) > 0.25',
     for: '10m',
     summary: 'The disk of {{ $labels.instance }} is very slow',
-    meaning: 'More than 1 % of the syncs take over 250 ms. Requests may time out, and elections may fail.',
+    meaning:
+      'More than 1 % of the syncs take over 250 ms. Requests may time out, and elections take seconds.',
     action:
       'If the node leads, transfer the leadership. Check the kernel log for disk errors, and whether the volume is throttled.',
   },

@@ -3,9 +3,10 @@ import { readRecording, replayRun } from '@synod/core/recording';
 import { restoreMultiPaxosEngine } from '@synod/paxos';
 import { restoreRaftEngine } from '@synod/raft';
 import { drawScript, recordScript, runScript } from '@synod/testing/simulation';
-import { describe, expect, it } from 'vitest';
-import { traceHashes } from './command.js';
+import { describe, expect, it, vi } from 'vitest';
+import { run as simulateCommand, traceHashes } from './command.js';
 import { paxosSubject, raftSubject, type SimulationSubject } from './engine-subjects.js';
+import { engineNames } from './simulation.js';
 
 type Engine = ConsensusEngine<EngineMessage>;
 
@@ -83,12 +84,26 @@ describe.each(engines)('a recorded simulation of %s', (_, subject, restore) => {
   });
 });
 
+it('runs both engines unless one is named', async () => {
+  const log = vi.spyOn(console, 'log').mockImplementation(() => {});
+  const hashes = async (...flags: string[]) => {
+    log.mockClear();
+    await simulateCommand(['--hashes', '--seeds', '1', '--ticks', '10', ...flags]);
+    return log.mock.calls.flat().filter((line) => line.startsWith('seed'));
+  };
+  expect(await hashes()).toEqual([
+    ...(await hashes('--engine', 'raft')),
+    ...(await hashes('--engine', 'paxos')),
+  ]);
+});
+
 /**
  * All machines and versions of Node.js compare their results with the same file. It changes when the engine or the
  * random draws change. Find the reason first, then update it with `vitest -u`.
  */
 it('a seed gives the same run on every machine', async () => {
   const lines: string[] = [];
-  for await (const line of traceHashes(1, 4, { engine: 'raft', ticks: 150 })) lines.push(line);
+  for (const engine of engineNames)
+    for await (const line of traceHashes(1, 4, { engine, ticks: 150 })) lines.push(`${engine} ${line}`);
   await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot('../../trace-hashes.txt');
 }, 60_000);

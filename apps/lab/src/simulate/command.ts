@@ -22,10 +22,27 @@ interface Flags extends BatchOptions {
   readonly hashes?: boolean;
 }
 
+type GivenFlags = Omit<Flags, 'engine'> & Partial<Pick<Flags, 'engine'>>;
+
+/** These flags name a file or a bug, which belongs to one engine. */
+const flagsOfOneEngine = ['script', 'log', 'record', 'json', 'bug', 'bugs'] as const;
+
 /** Runs the command with its flags. The exit code is 1 when a rule was violated, or a planted bug was not found. */
 export async function run(argv: readonly string[]): Promise<number> {
   if (argv.includes('--explore')) return exploreCommand(argv);
-  const flags = readFlags(argv);
+  const { engine, ...flags } = readFlags(argv);
+  if (engine !== undefined) return runOnEngine({ ...flags, engine });
+  if (flagsOfOneEngine.some((name) => flags[name] !== undefined))
+    return runOnEngine({ ...flags, engine: 'raft' });
+  let code = 0;
+  for (const each of engineNames) {
+    console.log(`engine ${each}`);
+    code = Math.max(code, await runOnEngine({ ...flags, engine: each }));
+  }
+  return code;
+}
+
+async function runOnEngine(flags: Flags): Promise<number> {
   if (flags.bugs !== undefined) {
     const all = bugsFor(flags);
     const bugs = flags.bugs === true ? all : flags.bugs.split(',').map((name) => bugNamed(name, all));
@@ -38,7 +55,7 @@ export async function run(argv: readonly string[]): Promise<number> {
   return (flags.script ?? flags.record ?? flags.log) === undefined ? runBatch(flags) : runOne(flags);
 }
 
-function readFlags(argv: readonly string[]): Flags {
+function readFlags(argv: readonly string[]): GivenFlags {
   const isRuntime = argv.includes('--runtime') || argv.includes('--node');
   const isApps = argv.includes('--apps');
   const isDeploys = argv.includes('--deploys');
@@ -54,7 +71,11 @@ function readFlags(argv: readonly string[]): Flags {
     .option('--apps', 'simulates whole applications that use embed, connect and open; has its own --help')
     .option('--deploys', 'simulates real nodes whose lists of peers are changed node by node')
     .option('--explore', 'explores all states of single-decree Paxos instead; has its own --help')
-    .option('--engine <name>', 'engine to run: raft or paxos', oneOf(engineNames), 'raft')
+    .option(
+      '--engine <name>',
+      'raft or paxos; default: both in turn, but raft with a script, an output file or planted bugs',
+      oneOf(engineNames),
+    )
     .addOption(
       new Option('--seeds <first..last>', 'seeds to run').argParser(parseSeeds).default([1, 100], '1..100'),
     )
@@ -100,7 +121,7 @@ function readFlags(argv: readonly string[]): Flags {
       .option('--ticks <count>', 'length of each run in ticks of 50 ms; default: 150 to 2000', parseCount)
       .option('--ci', 'fails if a rare situation was never reached; implied by --virtual-seconds')
       .option('--record <file>', 'runs --script or the first seed, and records it for synod replay');
-  const { faults, ...flags } = program.parse(argv, { from: 'user' }).opts<Flags>();
+  const { faults, ...flags } = program.parse(argv, { from: 'user' }).opts<GivenFlags>();
   return faults === undefined || faults === kinds ? flags : { ...flags, faults };
 }
 

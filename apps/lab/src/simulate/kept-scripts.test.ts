@@ -10,10 +10,14 @@ const engines: Readonly<Record<string, (script: Script) => RunReport>> = {
   paxos: (script) => runScript(script, paxosSubject()),
 };
 
-describe.each(Object.entries(engines))('scripts that once violated an invariant of %s', (engine, run) => {
-  const folder = new URL(`../../kept-scripts/${engine}/`, import.meta.url);
+// A script is in the folder of the engine that it once broke, but runs on both.
+const folder = new URL('../../kept-scripts/', import.meta.url);
+const files = Object.keys(engines).flatMap((engine) =>
+  fs.readdirSync(new URL(engine, folder)).map((file) => `${engine}/${file}`),
+);
 
-  it.each(fs.readdirSync(folder))('%s', (file) => {
+describe.each(Object.entries(engines))('scripts that once violated an invariant, on %s', (_, run) => {
+  it.each(files)('%s', (file) => {
     const script = parseScript(fs.readFileSync(new URL(file, folder), 'utf8'));
     expect(run(script).finding).toBeUndefined();
   });

@@ -42,6 +42,7 @@ export interface BatchOptions extends RunOptions {
 export async function runBatch(options: BatchOptions): Promise<number> {
   const { seeds, virtualSeconds, verbose = false } = options;
   const { simulation, parts } = await withPlantedBug(options);
+  const before = process.cpuUsage();
   const batch = new Batch(simulation.situations);
   const failedSeed = await runOnWorkers(options, (result) => {
     const totals = batch.add(result);
@@ -50,7 +51,7 @@ export async function runBatch(options: BatchOptions): Promise<number> {
       showProgress(totals.virtualSeconds, virtualSeconds, `virtual seconds in ${totals.seeds} seeds`, true);
     return totals.virtualSeconds < (virtualSeconds ?? Number.POSITIVE_INFINITY);
   });
-  const spent = cpuSeconds();
+  const spent = cpuSeconds(before);
   console.log(batch.lines(spent, verbose).join('\n'));
   let failure = {};
   if (failedSeed !== undefined) {
@@ -140,7 +141,7 @@ function commandFor(
     node,
     apps,
     deploys,
-    engine: engine === 'raft' ? undefined : engine,
+    engine,
     transport,
     bug,
     ...further,

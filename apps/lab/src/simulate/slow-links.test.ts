@@ -80,6 +80,29 @@ describe.each(['raft', 'paxos'] as const)('%s on slow links', (engine) => {
       expect(run.newTerms()).toBe(0);
     }));
 
+  it.each([1, 30])(
+    'sends one snapshot while writes continue, to a disk that takes %i times as long',
+    (diskFactor) =>
+      simulate(engine, twoMbit, async (run) => {
+        // The writes need a tenth of the link, and cause two further snapshots during one transfer.
+        const writeFor = async (durationMs: number) => {
+          for (let elapsedMs = 0; elapsedMs < durationMs; elapsedMs += 100) {
+            await Promise.all(Array.from({ length: 20 }, () => run.write(run.leader, 100)));
+            await run.world.pause(100);
+          }
+        };
+        run.machine.snapshotBytes = 600_000;
+        run.follower.crash();
+        await writeFor(1500);
+        await run.follower.start();
+        run.follower.machine.diskFactor = diskFactor;
+        await writeFor(9000);
+        const applied = ({ running }: RuntimeNode) => running?.status().engine.appliedIndex ?? 0;
+        expect(run.world.coverage.counts().snapshotSendStarted).toBe(1);
+        expect(applied(run.leader) - applied(run.follower)).toBeLessThan(snapshotEntries);
+      }),
+  );
+
   const failures: Record<string, { limitMs: number; inject: (run: Run) => void }> = {
     stops: { limitMs: failoverMsMax, inject: ({ leader }) => leader.machine.pauseFor(60_000) },
     'hears no majority': {

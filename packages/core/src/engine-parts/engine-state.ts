@@ -9,7 +9,7 @@ import type { LogIndex, LogPosition, NodeId, Term } from '../ids.js';
 import { Random } from '../random.js';
 import type { Lease } from './lease.js';
 import { Memberships } from './memberships.js';
-import { priorityMax, type SharedSettings } from './options.js';
+import type { SharedSettings } from './options.js';
 import { Outbox } from './outbox.js';
 import { ReadBarriers } from './read-barriers.js';
 import { endRepairIfComplete, type Repair } from './repair.js';
@@ -45,8 +45,10 @@ export interface EngineState<Message extends EngineMessage = EngineMessage> {
   /** Ticks since the election timer was last reset. */
   electionElapsed: number;
   heartbeatElapsed: number;
-  /** Current election timeout in ticks; see {@link resetElectionClock}. */
+  /** Current election timeout in ticks, drawn at each reset of the timer. */
   electionTimeout: number;
+  /** Factor on the election timeout; 0 unless elections have been slow since this node last knew a leader. */
+  electionBackoff: number;
   /** Ticks since the engine was started, including missed ones. */
   ticks: number;
   /** Ticks since the last message from a leader of any term, capped at `electionTicks`. */
@@ -73,6 +75,13 @@ export interface Transfer {
   ticks: number;
   /** Whether the target was asked to campaign. */
   targetAsked: boolean;
+}
+
+/** What the compaction of the log needs from a leader's replication state of one peer. */
+export interface CatchUp {
+  readonly matchIndex: LogIndex;
+  /** Index of the snapshot from which the peer is catching up; `undefined` once it has all committed entries. */
+  readonly catchUpIndex: LogIndex | undefined;
 }
 
 /** What the shared steps need from the in-memory log of an engine. */
@@ -120,6 +129,7 @@ export function initialState<Message extends EngineMessage>(
     electionElapsed: 0,
     heartbeatElapsed: 0,
     electionTimeout: settings.electionTicks,
+    electionBackoff: 0,
     ticks: 0,
     // Treat a restart as if a leader had just been heard from. Before the restart, this node may have answered a leader
     // whose lease depends on that answer.
@@ -133,14 +143,6 @@ export function initialState<Message extends EngineMessage>(
     replaced: new Map(),
     outbox,
   };
-}
-
-/** Resets the election timer, with a new random timeout (Raft §5.2). Nodes with a lower priority wait longer. */
-export function resetElectionClock(state: EngineState): void {
-  const { electionTicks, electionSpreadTicks, priority } = state.settings;
-  const least = electionTicks + Math.ceil(((priorityMax - priority) * electionTicks) / 2);
-  state.electionElapsed = 0;
-  state.electionTimeout = state.random.integer(least, least + (electionSpreadTicks ?? electionTicks));
 }
 
 /** Counts a tick and the `missed` ones before it, and for how long the oldest pending save has not changed. */
@@ -178,13 +180,15 @@ export function markApplied(state: EngineState, through: LogIndex): void {
 
 /**
  * Handles the input `snapshotSaved`: discards the entries that this node's own snapshot covers, except some that are kept
- * for slightly lagging nodes.
+ * for slightly lagging nodes. It also keeps those that a peer needs after the snapshot that it was sent: otherwise a peer
+ * whose transfer outlasts the interval between snapshots would get snapshots forever. `retainedBytes` limits both.
  *
  * @returns `false` if the snapshot is outdated, and was ignored.
  */
 export function compactLog(
   state: EngineState,
   log: EngineLog,
+  peers: Iterable<CatchUp>,
   meta: SnapshotMeta,
   retainsNothing = false,
 ): boolean {
@@ -207,11 +211,24 @@ export function compactLog(
   state.snapshot = meta;
   state.memberships.forgetBefore(meta.index);
   const { retainedEntries, retainedBytes } = state.settings;
-  const through = log.discardThrough(
-    retainedAfter(log, meta.index, retainsNothing ? 0 : retainedEntries, retainedBytes),
-  );
+  const wanted = retainsNothing ? 0 : Math.max(retainedEntries, entriesToCatchUp(log, peers, meta.index));
+  const through = log.discardThrough(retainedAfter(log, meta.index, wanted, retainedBytes));
   if (through !== undefined) state.outbox.report({ type: 'logDiscarded', through });
   return true;
+}
+
+/**
+ * Returns how many of the entries up to `covered` are needed by peers that catch up from a snapshot. A silent peer counts
+ * too, because it may be restoring the snapshot. One whose next entry is already discarded does not.
+ */
+function entriesToCatchUp(log: EngineLog, peers: Iterable<CatchUp>, covered: LogIndex): number {
+  let entries = 0;
+  for (const { catchUpIndex, matchIndex } of peers) {
+    if (catchUpIndex === undefined) continue;
+    const held = Math.max(catchUpIndex, matchIndex);
+    if (held + 1 >= log.firstIndex) entries = Math.max(entries, covered - held);
+  }
+  return entries;
 }
 
 /** Returns the last index that may be discarded, so that the newest entries up to `covered` stay, within both limits. */

@@ -8,6 +8,7 @@
 export type { FieldVisitor, ValueClasses } from '../encoding/plain-values.js';
 export type { EngineSizes } from '../engine/engine-limits.js';
 export * from './checkpoint.js';
+export * from './election-clock.js';
 export * from './engine-state.js';
 export * from './engine-status.js';
 export { checkInput, field } from './inputs.js';

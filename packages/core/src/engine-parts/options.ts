@@ -19,7 +19,8 @@ export interface LeaseBound {
 export interface SharedLimits {
   /**
    * Minimum election timeout in ticks. Each timeout is drawn at random between this value and twice this value (Raft
-   * §5.2, §9.3). At least three times `heartbeatTicks`. Default 10.
+   * §5.2, §9.3). While elections fail because of slow disks, the wait before each further one doubles, up to
+   * four times `saveTicksMax`. At least three times `heartbeatTicks`. Default 10.
    */
   readonly electionTicks?: number | undefined;
   /**
@@ -56,7 +57,11 @@ export interface SharedLimits {
    * snapshot. Default 5000.
    */
   readonly retainedEntries?: number | undefined;
-  /** Maximum bytes of the entries that `retainedEntries` keeps. Default 32 MiB. */
+  /**
+   * Maximum bytes of the entries that stay in the log after a snapshot covers them: those of `retainedEntries`, and those
+   * that a follower needs after the snapshot that it was sent. It must hold the writes during one such transfer. Default
+   * 32 MiB.
+   */
   readonly retainedBytes?: number | undefined;
   /**
    * Maximum number of entries that a learner may lag behind and still be promoted to voter (Raft dissertation §4.2.1).

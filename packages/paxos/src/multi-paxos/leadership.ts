@@ -8,7 +8,7 @@
  * candidate that is behind asks that node to campaign instead, but asks only once.
  */
 import type { NodeId, Term } from '@synod/core';
-import { diskStalls, isBoundByLease, resetElectionClock } from '@synod/core/engine-parts';
+import { diskStalls, isBoundByLease, resetElectionClock, tickElectionClock } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
 import { nextBallot } from '../ballot.js';
 import { hasActiveLeader } from './acceptor.js';
@@ -30,9 +30,7 @@ import type { PaxosState } from './state.js';
 
 /** Handles one tick of a node that is not the leader. */
 export function tickElection(state: PaxosState): void {
-  state.electionElapsed++;
-  if (state.electionElapsed >= state.electionTimeout)
-    return campaign(state, 'the election timeout passed without a leader');
+  if (tickElectionClock(state)) return campaign(state, 'the election timeout passed without a leader');
   if (state.role !== 'candidate' || ++state.heartbeatElapsed < state.settings.heartbeatTicks) return;
   state.heartbeatElapsed = 0;
   requestPromises(state);

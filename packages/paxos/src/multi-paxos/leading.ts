@@ -32,7 +32,7 @@ export function propose(state: PaxosState, commands: readonly ProposedCommand[])
 
 /** Handles one tick of a leader. */
 export function tickLeader(state: PaxosState): void {
-  const { electionTicks, heartbeatTicks } = state.settings;
+  const { electionTicks } = state.settings;
   for (const progress of state.progress.values()) progress.silentTicks++;
   const heard = state.quorums.phase2(
     (voter) =>
@@ -45,11 +45,8 @@ export function tickLeader(state: PaxosState): void {
     state.raisePause = electionTicks;
     return prepare(state, 'a member has promised a higher ballot that has no leader');
   }
-  if (state.progress.size === 0 || ++state.heartbeatElapsed < heartbeatTicks) return;
-  state.heartbeatElapsed = 0;
-  broadcastHeartbeat(state);
-  checkForLoss(state);
-  if (!state.proposer.established) requestPromises(state);
+  state.heartbeatElapsed++;
+  if (sendDueHeartbeat(state) && !state.proposer.established) requestPromises(state);
 }
 
 /**
@@ -58,6 +55,15 @@ export function tickLeader(state: PaxosState): void {
  */
 function isPreempted({ progress, peers, proposer }: PaxosState): boolean {
   return peers.some((peer) => (progress.get(peer)?.promisedAbove ?? 0) > proposer.ballot);
+}
+
+/** If the heartbeat timer has expired, restarts it, sends heartbeats and checks for lost values. Returns whether it did. */
+export function sendDueHeartbeat(state: PaxosState): boolean {
+  if (state.progress.size === 0 || state.heartbeatElapsed < state.settings.heartbeatTicks) return false;
+  state.heartbeatElapsed = 0;
+  broadcastHeartbeat(state);
+  checkForLoss(state);
+  return true;
 }
 
 /**
@@ -76,6 +82,7 @@ export function broadcastHeartbeat(state: PaxosState): void {
     }
     sendHeartbeat(state, peer, progress, { followsValues: false });
   }
+  confirmReads(state); // A leader without other voters is its own quorum.
 }
 
 /** Sends a second heartbeat behind the values that are not acknowledged. Its answer shows whether they were lost. */
@@ -196,6 +203,8 @@ export function receiveHeartbeatAnswer(
 function recordProgress(state: PaxosState, peer: NodeId, progress: Progress, decided: number): void {
   progress.promisedAbove = 0;
   progress.recordDecided(decided);
+  if (progress.catchUpIndex !== undefined && progress.matchIndex >= state.commitIndex)
+    progress.catchUpIndex = undefined;
   requestDecisions(state, peer, decided);
   const reached = progress.state !== 'snapshot' || progress.matchIndex + 1 >= state.slots.firstIndex;
   if (progress.state === 'replicate' || !reached) return;

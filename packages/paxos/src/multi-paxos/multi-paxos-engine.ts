@@ -50,6 +50,7 @@ import {
   receiveHeartbeatAnswer,
   receivePeerUnreachable,
   replicate,
+  sendDueHeartbeat,
   tickLeader,
 } from './leading.js';
 import type { Accepted, HeartbeatAnswer, MultiPaxosMessage } from './messages.js';
@@ -63,14 +64,7 @@ import {
   requestLastVotes,
 } from './quorum-reads.js';
 import { QuorumReads } from './quorum-rounds.js';
-import {
-  confirmReads,
-  forwardReads,
-  receiveReadRequest,
-  requestRead,
-  startReadRound,
-  tickWaitingReads,
-} from './reads.js';
+import { forwardReads, receiveReadRequest, requestRead, startReadRound, tickWaitingReads } from './reads.js';
 import { changeMembership, stepDownWhenRemoved, stopReplicatingToRemoved } from './reconfiguration.js';
 import { ignore, quorumsOf } from './roles.js';
 import { SlotRanges } from './slot-ranges.js';
@@ -189,12 +183,8 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
     if (state.role === 'leader') {
       proposeNext(state);
       advanceTransfer(state);
-      const isDue = isHeartbeatDue(state);
-      if (isDue) state.heartbeatElapsed = 0;
-      if (startReadRound(state) || isDue) {
-        broadcastHeartbeat(state);
-        confirmReads(state); // A leader without other voters is its own quorum.
-      }
+      const hasNewReads = startReadRound(state);
+      if (!sendDueHeartbeat(state) && hasNewReads) broadcastHeartbeat(state);
       replicate(state);
       stopReplicatingToRemoved(state);
     } else {
@@ -224,11 +214,6 @@ class MultiPaxosEngine implements ConsensusEngine<MultiPaxosMessage> {
   fingerprint(): Fingerprint {
     return stateFingerprint({ ...this.#state, quorums: undefined });
   }
-}
-
-/** Whether the leader must send a heartbeat now, before the next tick. */
-function isHeartbeatDue({ heartbeatElapsed, settings, progress }: PaxosState): boolean {
-  return progress.size > 0 && heartbeatElapsed >= settings.heartbeatTicks;
 }
 
 function tick(state: PaxosState, missed: number): void {

@@ -29,6 +29,8 @@ export class Progress {
   answeredRound = 0;
   /** Ticks since the last message from the acceptor. */
   silentTicks = 0;
+  /** Index of the snapshot from which the peer is catching up. The leader keeps the entries after it. */
+  catchUpIndex: LogIndex | undefined = undefined;
   /** The acceptor's highest promised ballot if it exceeds the leader's ballot; otherwise 0. */
   promisedAbove: Term = 0;
   /**
@@ -144,6 +146,7 @@ export class Progress {
 
   awaitSnapshot(index: LogIndex): void {
     this.state = 'snapshot';
+    this.catchUpIndex = index;
     this.rewind(index + 1);
   }
 }

@@ -5,7 +5,7 @@
  * decided and a phase-1 quorum of the new members has promised.
  */
 import type { Bytes, Entry, LogIndex, NodeId, Term } from '@synod/core';
-import { holdsMembership, Lease, resetElectionClock } from '@synod/core/engine-parts';
+import { holdsMembership, Lease, noteLateVote, resetElectionClock } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
 import { learn, rememberReplaced } from './decisions.js';
 import type { Nack, PromiseGiven, Vote } from './messages.js';
@@ -60,6 +60,7 @@ function requestPromise(state: PaxosState, to: NodeId, promiser: Promiser, trans
 /** Handles a promise (phase 1b): adopts the reported decisions and votes, and requests the rest if there are more. */
 export function receivePromise(state: PaxosState, message: PromiseGiven): void {
   const { proposer } = state;
+  if (message.ballot !== proposer.ballot) noteLateVote(state);
   const promiser = proposer.promisers.get(message.from);
   if (message.ballot !== proposer.ballot || promiser === undefined || promiser.complete)
     return ignore(state, message, `this node is not waiting for a promise for ballot ${message.ballot}`);

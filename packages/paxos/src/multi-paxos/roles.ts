@@ -9,7 +9,13 @@ import {
   type Term,
   votersOf,
 } from '@synod/core';
-import { endTransfer, type FollowerReader, refuseRead, resetElectionClock } from '@synod/core/engine-parts';
+import {
+  backOffElections,
+  endTransfer,
+  type FollowerReader,
+  refuseRead,
+  resetElectionClock,
+} from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
 import { type QuorumRule, QuorumSystem } from '../quorum-system.js';
 import type { MultiPaxosMessage } from './messages.js';
@@ -111,6 +117,7 @@ export function adoptBallot(state: PaxosState, ballot: Term, reason: string): vo
   state.acknowledgements.clear();
   state.answerDue = false;
   recordBallot(state, ballot);
+  backOffElections(state);
 }
 
 /** Records a ballot seen in a message, so that this node's next ballot is higher. */
@@ -174,7 +181,10 @@ export function answerFollower(state: PaxosState, reader: FollowerReader, index:
 
 /** Sets the known leader. Reads that were forwarded to another leader are refused. */
 export function setLeader(state: PaxosState, leader: NodeId | undefined): void {
-  if (leader !== undefined) state.yielded = false;
+  if (leader !== undefined) {
+    state.yielded = false;
+    state.electionBackoff = 0;
+  }
   if (state.leader === leader) return;
   state.leader = leader;
   report(state, { type: 'leaderChanged', leader, term: state.promised });

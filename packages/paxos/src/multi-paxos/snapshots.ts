@@ -35,6 +35,7 @@ export function receiveSnapshotSent(state: PaxosState, peer: NodeId, delivered: 
   state.offered.delete(peer);
   const progress = state.progress.get(peer);
   if (progress === undefined || progress.state !== 'snapshot') return;
+  if (!delivered) progress.catchUpIndex = undefined;
   progress.probe();
   reportProgress(
     state,
@@ -78,5 +79,6 @@ export function receiveInstallSnapshot(state: PaxosState, message: InstallSnapsh
 export function snapshotSaved(state: PaxosState, meta: SnapshotMeta, retainsNothing = false): void {
   // The decided index must be saved, so that a restart does not mistake votes covered by the snapshot for undecided
   // ones.
-  if (compactLog(state, state.slots, meta, retainsNothing)) state.hardStateChanged = true;
+  if (compactLog(state, state.slots, state.progress.values(), meta, retainsNothing))
+    state.hardStateChanged = true;
 }

@@ -26,6 +26,7 @@ import {
   proposeAs,
 } from './engine-trial.js';
 import { hostCases } from './host-cases.js';
+import { progressCases } from './progress-cases.js';
 import { leadershipCases, logCases, membershipCases } from './protocol-cases.js';
 
 /**
@@ -49,6 +50,7 @@ export function engineCases<Message extends EngineMessage>(
     ...effectCases,
     ...leadershipCases,
     ...logCases,
+    ...progressCases,
     ...hostCases,
     ...membershipCases,
     ...inputCases,

@@ -26,6 +26,8 @@ export interface ConformanceLimits {
   readonly savesInFlightMax?: number | undefined;
   /** Number of entries that are kept in the log after a snapshot covers them. */
   readonly retainedEntries?: number | undefined;
+  /** Maximum bytes of the entries that are kept after a snapshot covers them. */
+  readonly retainedBytes?: number | undefined;
 }
 
 /** The engine under test. */

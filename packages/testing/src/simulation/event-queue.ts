@@ -35,6 +35,12 @@ export class EventQueue {
     this.#events.put(this.#nowUs + Math.max(0, Math.floor(delayUs)), run);
   }
 
+  /** Executes events until a time, or until a condition holds. Returns whether the condition holds. */
+  runTo(untilUs: number, reached: () => boolean = () => false): boolean {
+    while (!reached()) if (!this.runNext(untilUs)) return reached();
+    return true;
+  }
+
   /**
    * Executes the next event.
    *

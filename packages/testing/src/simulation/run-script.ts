@@ -1,18 +1,13 @@
-/**
- * Runs a script: first the fault injection phase, then the recovery phase. In the recovery phase, all faults end and
- * only a bare majority of the nodes remains. A leader must be elected, every client must get an answer, and all states
- * must become equal.
- */
+/** Runs a script: the fault injection phase, the recovery phase, and the check of the history. */
 
-import { type EngineMessage, Random, type StateMachine } from '@synod/core';
+import type { EngineMessage, StateMachine } from '@synod/core';
 import type { RecorderOptions } from '@synod/core/recording';
 import { parseKnown, parseObject } from '@synod/core/toolkit';
 import { check, type InvariantName, SimulationViolation } from './checks/violation.js';
 import { Faults } from './cluster/faults.js';
 import { SimulatedCluster } from './cluster/simulated-cluster.js';
-import type { SimulatedNode } from './cluster/simulated-node.js';
 import { ClusterRecorder } from './cluster-recorder.js';
-import type { EventQueue } from './event-queue.js';
+import { recover } from './recovery.js';
 import type { Script } from './scripts/script.js';
 import type { RunOptions, Subject } from './subject.js';
 
@@ -56,13 +51,6 @@ export interface RunReport extends RunCounts {
   readonly leaderTerms: number;
 }
 
-/** Time limit for electing a leader in the recovery phase, in ticks. */
-const leaderTicksMax = 600;
-/** Number of ticks of normal operation after the election in the recovery phase. */
-const workTicks = 200;
-/** Time limit for answering all requests in the recovery phase, in ticks. */
-const restTicksMax = 4_000;
-
 /**
  * Runs a script.
  *
@@ -83,8 +71,11 @@ export function runScript<Message extends EngineMessage, Machine extends StateMa
   try {
     cluster.start();
     faults.plan(script.steps);
-    untilTime(cluster.queue, script.ticks * script.conditions.tickUs);
-    if (script.recovers) recover(cluster, faults);
+    cluster.queue.runTo(script.ticks * script.conditions.tickUs);
+    if (script.recovers) {
+      faults.end();
+      recover(cluster);
+    }
     const violation = cluster.subject.workload.checkHistory?.(cluster.history);
     check(violation === undefined, 'history', () => violation ?? '');
   } catch (error) {
@@ -92,101 +83,6 @@ export function runScript<Message extends EngineMessage, Machine extends StateMa
     finding = { invariant: error.invariant, message: error.message, atUs: cluster.queue.nowUs };
   }
   return report(cluster, faults, finding);
-}
-
-/** Executes events until a time, or until a condition holds. Returns whether the condition holds. */
-function untilTime(queue: EventQueue, untilUs: number, reached: () => boolean = () => false): boolean {
-  while (!reached()) if (!queue.runNext(untilUs)) return reached();
-  return true;
-}
-
-function recover(cluster: SimulatedCluster, faults: Faults): void {
-  const { queue, nodes, script } = cluster;
-  faults.end();
-  cluster.limitLatencies();
-  const random = new Random(script.seed).fork('calm');
-  const candidates = chooseSurvivors(cluster, random);
-  for (const node of nodes) {
-    if (candidates.includes(node)) continue;
-    node.stop('crashed');
-    node.state = 'lost';
-  }
-  for (const node of candidates) if (node.state === 'down') node.start();
-  const beganUs = queue.nowUs;
-  const within = (ticks: number, reached: () => boolean) =>
-    untilTime(queue, beganUs + ticks * script.conditions.tickUs, reached);
-  check(
-    within(leaderTicksMax, () => cluster.nodeAt('leader') !== undefined),
-    'liveness',
-    () => `no leader was elected within ${leaderTicksMax} ticks of the recovery phase`,
-  );
-  // Run normally for a while, then stop the clients from sending new requests.
-  const { coverage } = cluster;
-  const termBefore = cluster.nodeAt('leader')?.term;
-  const campaignsBefore = coverage.count('removed node campaigned');
-  within((queue.nowUs - beganUs) / script.conditions.tickUs + workTicks, () => false);
-  if (
-    coverage.count('removed node campaigned') > campaignsBefore &&
-    cluster.nodeAt('leader')?.term === termBefore
-  )
-    coverage.reach('removed node caused no election');
-  cluster.isOpen = false;
-  check(
-    within(restTicksMax, () => cluster.clients.every((client) => !client.isWaiting)),
-    'liveness',
-    () => `a client has no answer after ${restTicksMax} ticks of the recovery phase`,
-  );
-  const members = () => {
-    const membership = cluster.nodeAt('leader')?.status()?.membership;
-    return candidates.filter(({ id }) => membership?.members.some((member) => member.id === id));
-  };
-  const haveAppliedSameIndex = () => {
-    const [first, ...others] = members();
-    return first !== undefined && others.every((node) => node.applied.index === first.applied.index);
-  };
-  check(
-    within(restTicksMax + leaderTicksMax, haveAppliedSameIndex),
-    'liveness',
-    () =>
-      `members have applied different numbers of entries at the end of the recovery phase: ${members()
-        .map((node) => `${node.id} through ${node.applied.index}`)
-        .join(', ')}`,
-  );
-  // Check only the current members, because a removed node may never receive the answer.
-  check(
-    ![...cluster.requestedChanges].some(({ node }) => members().some(({ id }) => id === node)),
-    'liveness',
-    () => 'a request for a membership change was never answered',
-  );
-  // A new leader completes the membership change that its predecessor started (Raft §6).
-  check(
-    cluster.nodeAt('leader')?.status()?.membership.outgoingVoters.length === 0,
-    'liveness',
-    () => 'the membership is still joint at the end of the recovery phase',
-  );
-  const digests = members().map((node) => node.applied.digest());
-  check(
-    digests.every((digest) => digest === digests[0]),
-    'equal states',
-    () => 'nodes that applied the same entries have different states at the end of the recovery phase',
-  );
-}
-
-/**
- * Selects the nodes that keep running in the recovery phase: a minimal set that contains a quorum of every active
- * membership. Only nodes with intact disks qualify. Also keeps about half of the non-voters, because learners must
- * catch up and removed nodes must not disrupt the group.
- */
-function chooseSurvivors(cluster: SimulatedCluster, random: Random): readonly SimulatedNode[] {
-  let survivors = cluster.nodes.filter((node) => node.isIntact);
-  const order = [...survivors];
-  while (order.length > 0) {
-    const [node] = order.splice(random.integer(0, order.length), 1);
-    if (node === undefined || (!cluster.mayVote(node.id) && random.chance(0.5))) continue;
-    const rest = survivors.filter((other) => other !== node);
-    if (cluster.hasQuorum((other) => rest.includes(other))) survivors = rest;
-  }
-  return survivors;
 }
 
 function report(cluster: SimulatedCluster, faults: Faults, finding: Finding | undefined): RunReport {

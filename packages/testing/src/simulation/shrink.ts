@@ -55,6 +55,7 @@ export function shrink<Message extends EngineMessage, Machine extends StateMachi
     fewerNodes(smallest.script, accepts);
     fewerRequests(() => smallest, accepts);
     simplerConditions(() => smallest.script, accepts);
+    simplerRecovery(() => smallest.script, accepts);
     shorten(() => smallest, accepts);
   }
   return smallest;
@@ -136,5 +137,12 @@ function simplerConditions(present: () => Script, accepts: Accepts): void {
     const { conditions } = present();
     if (new Map<string, unknown>(Object.entries(conditions)).get(name) === value) continue;
     accepts({ ...present(), conditions: { ...conditions, [name]: value } });
+  }
+}
+
+function simplerRecovery(present: () => Script, accepts: Accepts): void {
+  for (const name of Object.keys(present().recovery ?? {})) {
+    const rest = Object.entries(present().recovery ?? {}).filter(([other]) => other !== name);
+    accepts({ ...present(), recovery: Object.fromEntries(rest) });
   }
 }

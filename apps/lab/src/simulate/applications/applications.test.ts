@@ -5,6 +5,7 @@ import { type ApplicationScript, runApplications } from '@synod/simulator/intern
 import * as synod from 'synod';
 import { simulateApplication } from 'synod/testing';
 import { expect, it } from 'vitest';
+import { type EngineName, engineNames } from '../simulation.js';
 import { applicationSimulation, loadLibrary } from './application-simulation.js';
 
 type Faults = ApplicationScript['faults'];
@@ -20,6 +21,8 @@ const shortFaults: Faults = [
 
 it.each([
   ['store', 'raft'],
+  ['store', 'paxos'],
+  ['machine', 'raft'],
   ['machine', 'paxos'],
 ] as const)('applications with a %s violate no rule with %s, reproducibly', async (product, engine) => {
   const json = JSON.stringify(scriptOf(product, shortFaults, { clients: product === 'store' ? 1 : 0 }));
@@ -118,7 +121,7 @@ it.each(routineSeeds)('a deploy, transfers and compactions raise no finding (see
 });
 
 /** Runs a program of the README with only its imports redirected, and returns what it prints, with the times in seconds. */
-async function runReadme(position: number, script: ApplicationScript, calmMs: number) {
+async function runReadme(engine: EngineName, position: number, script: ApplicationScript, calmMs: number) {
   const readme = readFileSync(new URL('../../../../../README.md', import.meta.url), 'utf8');
   const source = [...readme.matchAll(/```js\n([^`]*(?:`[^`]+)*?)```/g)][position]?.[1] ?? '';
   const body = source.replace(/^import (\{.*\}) from ('.*');$/gm, 'const $1 = modules[$2];');
@@ -126,7 +129,7 @@ async function runReadme(position: number, script: ApplicationScript, calmMs: nu
   const modules = { synod: await loadLibrary(synod), 'node:timers/promises': timers };
   const lines: string[] = [];
   const { finding } = await runApplications(script, {
-    engine: 'raft',
+    engine,
     calmMs,
     log: (line) => lines.push(line),
     // The programs do not handle signals, so a shutdown ends them at once.
@@ -144,20 +147,26 @@ async function runReadme(position: number, script: ApplicationScript, calmMs: nu
   });
 }
 
-it("the README's job on three servers runs once for each occurrence, although each server is killed", async () => {
-  const kills = [0, 1, 2].map(
-    (target) => ({ kind: 'kill', atMs: 3000 + 6000 * target, durationMs: 4000, target, seed: 1 }) as const,
-  );
-  const runs = await runReadme(2, scriptOf('store', kills), 2000);
-  expect(runs.slice(0, 10).map(({ number }) => number)).toEqual([2, 4, 6, 8, 10, 12, 14, 16, 18, 20]);
-  expect(new Set(runs.map(({ id }) => id)).size).toBeGreaterThan(1);
-});
+it.each(engineNames)(
+  "the README's job on three servers runs once for each occurrence, although each server is killed (%s)",
+  async (engine) => {
+    const kills = [0, 1, 2].map(
+      (target) => ({ kind: 'kill', atMs: 3000 + 6000 * target, durationMs: 4000, target, seed: 1 }) as const,
+    );
+    const runs = await runReadme(engine, 2, scriptOf('store', kills), 2000);
+    expect(runs.slice(0, 10).map(({ number }) => number)).toEqual([2, 4, 6, 8, 10, 12, 14, 16, 18, 20]);
+    expect(new Set(runs.map(({ id }) => id)).size).toBeGreaterThan(1);
+  },
+);
 
-it("each start of the README's ticket program gets the next ticket", async () => {
-  const kill = { kind: 'kill', atMs: 3000, durationMs: 100, target: 0, seed: 1 } as const;
-  const tickets = await runReadme(0, scriptOf('machine', [kill]), 3000);
-  expect(tickets.map(({ number }) => number).sort()).toEqual([1, 2, 3, 4]);
-});
+it.each(engineNames)(
+  "each start of the README's ticket program gets the next ticket (%s)",
+  async (engine) => {
+    const kill = { kind: 'kill', atMs: 3000, durationMs: 100, target: 0, seed: 1 } as const;
+    const tickets = await runReadme(engine, 0, scriptOf('machine', [kill]), 3000);
+    expect(tickets.map(({ number }) => number).sort()).toEqual([1, 2, 3, 4]);
+  },
+);
 
 it("a user's job that ignores its token fails when its process is paused", async () => {
   // Long enough for an election and the expiry of the lease, because the holder may be the leader.

@@ -4,15 +4,16 @@ import { type Application, runApplications, type Stage } from '@synod/simulator/
 import * as synod from 'synod';
 import { expect, it } from 'vitest';
 import { median } from '../../measuring.js';
+import { type EngineName, engineNames } from '../simulation.js';
 import { loadLibrary } from './application-simulation.js';
 
-it('a killed leader is typically replaced within 150 ms', async () => {
+it.each(engineNames)('a killed leader is typically replaced within 150 ms (%s)', async (engine) => {
   const timesMs: number[] = [];
-  for (let seed = 1; seed <= 9; seed++) timesMs.push(await failoverMs(seed));
+  for (let seed = 1; seed <= 9; seed++) timesMs.push(await failoverMs(engine, seed));
   expect(median(timesMs)).toBeLessThanOrEqual(150);
 });
 
-async function failoverMs(seed: number): Promise<number> {
+async function failoverMs(engine: EngineName, seed: number): Promise<number> {
   const { machine, open } = await loadLibrary(synod);
   const counter = machine({ initial: { total: 0 }, commands: { add: (state) => ++state.total } });
   let isKilled = false;
@@ -37,7 +38,7 @@ async function failoverMs(seed: number): Promise<number> {
       await node.close();
     };
   const script = { seed, product: 'machine', nodes: 3, clients: 0, ttlMs: 2000, faults: [] } as const;
-  const { finding } = await runApplications(script, { engine: 'raft', createApplication, calmMs: 10_000 });
+  const { finding } = await runApplications(script, { engine, createApplication, calmMs: 10_000 });
   expect(finding).toBeUndefined();
   return tookMs;
 }

@@ -41,6 +41,7 @@ const searches: readonly [string, RunOptions, Record<string, RegExp>][] = [
       'shared-ballot': /one proposer/,
       'new-members-without-promise': /promised by a quorum/,
       'quorum-read-unrinsed': /read freshness/,
+      'reads-postpone-retransmission': /liveness/,
       'lowest-vote': /one value chosen/,
       'first-page-only': /one value chosen/,
     },

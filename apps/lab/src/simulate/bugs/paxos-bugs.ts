@@ -221,6 +221,15 @@ const decisions: readonly PlantedBug[] = [
 
 const reads: readonly PlantedBug[] = [
   inPaxos(
+    'reads-postpone-retransmission',
+    'restarts the heartbeat timer with each read round, so that lost values are not sent again while reads are frequent',
+    change(
+      'leading.ts',
+      'const round = ++state.reads.round;',
+      'const round = ++state.reads.round;\n  state.heartbeatElapsed = 0;',
+    ),
+  ),
+  inPaxos(
     'read-without-quorum',
     'confirms reads without a quorum: stale reads by a deposed leader (Paxos Made Live)',
     change(

@@ -1,8 +1,9 @@
 /** Runs whole nodes with etcd's services in virtual time. */
 import { expect, it } from 'vitest';
+import { engineNames } from '../simulation.js';
 import { runtimeSimulation } from './runtime-simulation.js';
 
-it.each(['raft', 'paxos'] as const)(
+it.each(engineNames)(
   'whole nodes violate no rule with %s, reproducibly',
   async (engine) => {
     const script = runtimeSimulation({ node: true, engine, duration: 3, nodes: 3 }).draw(6);
@@ -15,8 +16,12 @@ it.each(['raft', 'paxos'] as const)(
   60_000,
 );
 
-it('does not compare the log of a discarded cluster with that of the next one', async () => {
-  const script = JSON.stringify({ seed: 1, durationMs: 1000, startsAlone: true, nodes: 5, faults: [] });
-  const { result, explanation } = await runtimeSimulation({ node: true, engine: 'raft' }).parse(script).run();
-  expect(result.rule, explanation).toBeUndefined();
-}, 60_000);
+it.each(engineNames)(
+  'does not compare the log of a discarded cluster with that of the next one (%s)',
+  async (engine) => {
+    const script = JSON.stringify({ seed: 1, durationMs: 1000, startsAlone: true, nodes: 5, faults: [] });
+    const { result, explanation } = await runtimeSimulation({ node: true, engine }).parse(script).run();
+    expect(result.rule, explanation).toBeUndefined();
+  },
+  60_000,
+);

@@ -8,6 +8,7 @@ import {
   runRuntime,
 } from '@synod/simulator';
 import { describe, expect, it } from 'vitest';
+import { engineNames } from '../simulation.js';
 import { allRuntimeFaults, subjectFor } from './runtime-simulation.js';
 
 function runRuntimeOn(script: RuntimeScript, engine: 'raft' | 'paxos', options: RuntimeRunOptions = {}) {
@@ -15,7 +16,7 @@ function runRuntimeOn(script: RuntimeScript, engine: 'raft' | 'paxos', options: 
 }
 
 describe('the real runtime in virtual time', () => {
-  it.each(['raft', 'paxos'] as const)(
+  it.each(engineNames)(
     'violates no rule under faults with %s',
     async (engine) => {
       for (let seed = 1001; seed <= 1006; seed++) {
@@ -27,30 +28,33 @@ describe('the real runtime in virtual time', () => {
     120_000,
   );
 
-  it('violates no rule when disks fail, fill up, tear writes and corrupt data', async () => {
-    const faults = ['powerLoss', 'diskError', 'fullDisk', 'slowDisk', 'snapshot', 'cut'] as const;
-    const missing = new Set([
-      'log tornTailCut',
-      'log failed',
-      'log full',
-      'log spaceAvailable',
-      'log segmentRemoved',
-      'storageFull',
-      'damaged storage refused',
-    ]);
-    for (let seed = 1; seed <= 500 && missing.size > 0; seed++) {
-      // A write is rarely torn among the other faults.
-      const lacksOnlyTears = missing.size === 1 && missing.has('log tornTailCut');
-      const drawn = lacksOnlyTears ? (['powerLoss', 'slowDisk'] as const) : faults;
-      const script = drawRuntimeScript(seed, { durationMs: 5000, nodes: 3, faults: drawn });
-      const { finding, coverage } = await runRuntimeOn(script, 'raft');
-      expect(finding, `seed ${seed}`).toBeUndefined();
-      for (const situation of Object.keys(coverage)) missing.delete(situation);
-    }
-    expect([...missing]).toEqual([]);
-  });
+  it.each(engineNames)(
+    'violates no rule when disks fail, fill up, tear writes and corrupt data (%s)',
+    async (engine) => {
+      const faults = ['powerLoss', 'diskError', 'fullDisk', 'slowDisk', 'snapshot', 'cut'] as const;
+      const missing = new Set([
+        'log tornTailCut',
+        'log failed',
+        'log full',
+        'log spaceAvailable',
+        'log segmentRemoved',
+        'storageFull',
+        'damaged storage refused',
+      ]);
+      for (let seed = 1; seed <= 500 && missing.size > 0; seed++) {
+        // A write is rarely torn among the other faults.
+        const lacksOnlyTears = missing.size === 1 && missing.has('log tornTailCut');
+        const drawn = lacksOnlyTears ? (['powerLoss', 'slowDisk'] as const) : faults;
+        const script = drawRuntimeScript(seed, { durationMs: 5000, nodes: 3, faults: drawn });
+        const { finding, coverage } = await runRuntimeOn(script, engine);
+        expect(finding, `seed ${seed}`).toBeUndefined();
+        for (const situation of Object.keys(coverage)) missing.delete(situation);
+      }
+      expect([...missing]).toEqual([]);
+    },
+  );
 
-  it.each(['raft', 'paxos'] as const)(
+  it.each(engineNames)(
     'refuses wrong options with %s',
     async (engine) => {
       const refused: Record<string, number> = {};
@@ -65,7 +69,7 @@ describe('the real runtime in virtual time', () => {
     120_000,
   );
 
-  it.each(['raft', 'paxos'] as const)(
+  it.each(engineNames)(
     'violates no rule with the real transport and %s, reproducibly',
     async (engine) => {
       const run = () =>

@@ -59,8 +59,8 @@ export type InvariantName =
   /** The workload's `checkHistory` accepts the history of all clients. */
   | 'history'
   /**
-   * After the faults end, a leader is elected, clients get answers, all states become equal, and membership changes
-   * complete.
+   * A healthy majority elects a leader, answers requests and catches up under load. Afterwards all states become
+   * equal, and membership changes complete.
    */
   | 'liveness';
 

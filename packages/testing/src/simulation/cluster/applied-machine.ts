@@ -61,6 +61,9 @@ interface PendingRead {
   readonly floor: LogIndex;
 }
 
+/** The input of a read that is checked for freshness, but does not query the state machine. */
+export const barrierOnly = Symbol('barrier only');
+
 const contract = 'state machine contract';
 
 /** Number of entries between two comparisons of complete states. */
@@ -296,6 +299,8 @@ export class AppliedMachine {
       () =>
         `${id} answers a read at index ${this.index}, but a client had observed index ${read.floor} before the read began`,
     );
+    if (read.input === barrierOnly)
+      return read.end({ type: 'answered', output: undefined, index: this.index });
     const { workload } = this.#world.subject;
     if (!this.#node.isLeader) this.#world.coverage.reach('read answered by a follower');
     invariant(workload.read !== undefined, 'a workload with read-only requests must have read()');

@@ -30,12 +30,15 @@ interface Request {
 export class SimulatedClient {
   readonly #world: ClientWorld;
   readonly #random: Random;
+  readonly #thinks: boolean;
   #number: number;
   #sequence = 0;
   #request: Request | undefined;
   #leaderHint: NodeId | undefined;
 
-  constructor(world: ClientWorld, random: Random) {
+  /** With `thinks: false`, the client sends a request only when `send` is called. */
+  constructor(world: ClientWorld, random: Random, { thinks = true } = {}) {
+    this.#thinks = thinks;
     this.#world = world;
     this.#random = random;
     this.#number = ++world.clientNumbers;
@@ -46,16 +49,29 @@ export class SimulatedClient {
     return this.#request !== undefined;
   }
 
+  /** When the pending request was first sent; infinite if there is none. */
+  get waitingSinceUs(): number {
+    return this.#request?.operation.calledAt ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether the run allows a further request. */
+  get maySend(): boolean {
+    const { isOpen, history, script } = this.#world;
+    return isOpen && history.length < script.requestsMax;
+  }
+
   /** Sends the next request after the think time. */
   think(): void {
-    const { queue, conditions, history, script } = this.#world;
+    if (!this.#thinks) return;
+    const { queue, conditions } = this.#world;
     queue.after(exponential(this.#random, conditions.thinkUs), () => {
-      if (this.#world.isOpen && history.length < script.requestsMax) this.#send();
+      if (this.maySend) this.send();
       else this.think();
     });
   }
 
-  #send(): void {
+  /** Sends the next request of the workload now, and returns its kind. */
+  send(): 'read' | 'write' {
     const { subject, history, queue } = this.#world;
     const turn = { client: this.#number, sequence: ++this.#sequence, random: this.#random };
     const input = subject.workload.next(turn);
@@ -69,6 +85,7 @@ export class SimulatedClient {
     const position = history.push(operation) - 1;
     this.#request = { position, operation, command: subject.workload.encode(input), attempt: 0, timeouts: 0 };
     this.#attempt(this.#request);
+    return this.#request.command === undefined ? 'read' : 'write';
   }
 
   #attempt(request: Request): void {
@@ -82,7 +99,7 @@ export class SimulatedClient {
     const isCurrent = () => this.#request === request && request.attempt === attempt;
     const arrive = () => {
       if (!isCurrent() || node === undefined) return;
-      if (node.state !== 'up') return this.#retry(request, undefined);
+      if (node.state !== 'up' || (node.isAvoided && !node.isLeader)) return this.#retry(request, undefined);
       // A paused process does not refuse connections: it handles the request when it continues.
       if (!node.isResponsive) return node.pause.delay(arrive);
       const end = (result: CallResult) => {

@@ -50,6 +50,8 @@ export class ModelledStore {
   nextSync: SyncOutcome = 'succeeds';
   /** Whether the running process has ignored a failed write. */
   hasLostWrites = false;
+  /** Time that every sync takes before its random part, in microseconds. */
+  syncUsMin = 0;
   readonly #owner: StoreOwner;
   #saves: Save[] = [];
   #isSyncing = false;
@@ -96,7 +98,7 @@ export class ModelledStore {
 
   #syncUs(): number {
     const { random, meanSyncUs } = this.#owner;
-    return 20 + exponential(random, meanSyncUs());
+    return 20 + this.syncUsMin + exponential(random, meanSyncUs());
   }
 
   #sync(): void {

@@ -16,6 +16,7 @@ import {
   type MembershipChange,
   type NodeId,
   type Random,
+  type ReadMode,
   type SnapshotOffer,
   type Term,
 } from '@synod/core';
@@ -58,6 +59,8 @@ export class SimulatedNode {
   applied: AppliedMachine;
   /** `lost` if the node never returns. */
   state: 'up' | 'down' | 'lost' = 'down';
+  /** Whether clients know that the node is faulty, and use it only while it leads. */
+  isAvoided = false;
   /** Number of times that the process was started. */
   starts = 0;
   /** Additional time for every input in microseconds, set by faults. */
@@ -198,15 +201,10 @@ export class SimulatedNode {
     this.step({ type: 'propose', commands: [{ proposal, data }] });
   }
 
-  /**
-   * Executes a client's read. With bounded clock drift, half of the reads use the leader's lease. All other reads use a
-   * quorum.
-   */
-  read(input: unknown, end: (result: CallResult) => void): void {
+  /** Executes a client's read, by default in a random mode. */
+  read(input: unknown, end: (result: CallResult) => void, mode = this.#drawReadMode()): void {
     const context = ++this.#calls;
     this.applied.awaitRead(context, input, end);
-    const special = this.#world.conditions.clockDriftMax === undefined ? 'quorum' : 'lease';
-    const mode = this.#readModes.chance(0.5) ? special : 'index';
     // As in production, the engine must know the elapsed time before it uses a lease.
     if (mode === 'lease') this.catchUp();
     this.step({ type: 'read', context, mode });
@@ -294,6 +292,12 @@ export class SimulatedNode {
       this.#world.coverage.reach('snapshot taken');
       this.step({ type: 'snapshotSaved', meta });
     });
+  }
+
+  /** With bounded clock drift, half of the reads use the leader's lease. All other reads use a quorum. */
+  #drawReadMode(): ReadMode {
+    const special = this.#world.conditions.clockDriftMax === undefined ? 'quorum' : 'lease';
+    return this.#readModes.chance(0.5) ? special : 'index';
   }
 
   #restartNow(): void {

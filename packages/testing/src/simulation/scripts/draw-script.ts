@@ -19,9 +19,11 @@ import {
   type Conditions,
   type FaultKind,
   faultKinds,
+  lastingFaults,
   nodeIds,
   type PlainFault,
   type PlainKind,
+  type RecoveryConditions,
   type Script,
   type ScriptStep,
   shortestMeanUs,
@@ -39,7 +41,7 @@ export interface ScriptOptions {
   readonly faults?: readonly FaultKind[] | undefined;
   /** Number of nodes. Default: 3 or 5, drawn from the seed. */
   readonly nodes?: number | undefined;
-  /** Maximum number of client requests during the fault injection phase. Default: unlimited. */
+  /** Maximum number of client requests. Default: unlimited. */
   readonly requestsMax?: number | undefined;
 }
 
@@ -132,7 +134,21 @@ export function drawScript(seed: number, options: ScriptOptions = {}): Script {
     );
   steps.sort((left, right) => left.atUs - right.atUs);
   const requestsMax = options.requestsMax ?? Number.MAX_SAFE_INTEGER;
-  return { seed, nodes, spares, ticks, recovers: true, requestsMax, conditions, steps };
+  const recovery = drawRecovery(root.fork('recovery'), allowed, ids);
+  return { seed, nodes, spares, ticks, recovers: true, recovery, requestsMax, conditions, steps };
+}
+
+/** Draws what stays wrong in the recovery phase. Two of the slowest syncs outlast most election timeouts. */
+function drawRecovery(random: Random, allowed: readonly FaultKind[], ids: NodesOfScript): RecoveryConditions {
+  const syncUs = pick(random, [0, 0, 0, 0, 100_000, 400_000]);
+  const lossChance = pick(random, [0, 0.3, 0.7]);
+  const possible = [...lastingFaults].filter(([, kind]) => allowed.includes(kind)).map(([fault]) => fault);
+  const staysFaulty = possible.length > 0 && random.chance(0.5);
+  return {
+    ...(syncUs > 0 && allowed.includes('slowDisk') && { syncUs }),
+    ...(lossChance > 0 && allowed.includes('loss') && { lossChance }),
+    ...(staysFaulty && { others: ids.all.slice(1).map(() => pick(random, possible)) }),
+  };
 }
 
 /** Limits clock drift to `driftMax`. */

@@ -273,6 +273,37 @@ export interface Conditions {
   readonly strayChance: number;
 }
 
+/** How a node outside the healthy quorum behaves in the recovery phase. */
+export type LastingFault =
+  | 'down'
+  | 'crashLoop'
+  | 'hungDisk'
+  | 'receivesNothing'
+  | 'sendsNothing'
+  | 'partlyConnected'
+  | 'lossyLinks';
+
+/** The kind of fault that a run must allow to have each lasting fault. */
+export const lastingFaults: ReadonlyMap<LastingFault, PlainKind> = new Map([
+  ['down', 'crash'],
+  ['crashLoop', 'crash'],
+  ['hungDisk', 'slowDisk'],
+  ['receivesNothing', 'isolate'],
+  ['sendsNothing', 'isolate'],
+  ['partlyConnected', 'cut'],
+  ['lossyLinks', 'loss'],
+]);
+
+/** What stays wrong while the recovery phase checks progress under load. */
+export interface RecoveryConditions {
+  /** Minimum duration of every sync in microseconds. Default 0. */
+  readonly syncUs?: number | undefined;
+  /** Probability that a message is lost during a few ticks after the election. Default 0. */
+  readonly lossChance?: number | undefined;
+  /** The faults of the nodes outside the healthy quorum, in the order of their names. Default: all are down. */
+  readonly others?: readonly LastingFault[] | undefined;
+}
+
 /** A complete run. */
 export interface Script {
   /** Seed of everything that the script does not contain: message delays, the engines' timeouts, and the requests. */
@@ -285,7 +316,9 @@ export interface Script {
   readonly ticks: number;
   /** Whether the recovery phase follows, in which liveness is checked. */
   readonly recovers: boolean;
-  /** Maximum number of client requests in the fault injection phase. */
+  /** What stays wrong in the recovery phase. */
+  readonly recovery?: RecoveryConditions | undefined;
+  /** Maximum number of client requests. */
   readonly requestsMax: number;
   /** Behaviour of the cluster without faults. */
   readonly conditions: Conditions;
@@ -317,21 +350,38 @@ export function parseScript(text: string): Script {
   }
   if (!isScript(value)) {
     throw new DecodeError(
-      'the script is invalid: it needs the numbers seed, nodes, ticks and requestsMax, the boolean recovers, the object conditions, and steps with known faults',
+      'the script is invalid: it needs the numbers seed, nodes, ticks and requestsMax, the boolean recovers, the object conditions, and only known faults in steps and recovery',
     );
   }
   return value;
 }
 
 function isScript(value: unknown): value is Script {
-  const { seed, nodes, ticks, requestsMax, spares = 0, recovers, conditions, steps } = fieldsOf(value);
+  const {
+    seed,
+    nodes,
+    ticks,
+    requestsMax,
+    spares = 0,
+    recovers,
+    recovery,
+    conditions,
+    steps,
+  } = fieldsOf(value);
   return (
     [seed, nodes, ticks, requestsMax, spares].every(Number.isSafeInteger) &&
     typeof recovers === 'boolean' &&
+    isRecovery(recovery) &&
     typeof conditions === 'object' &&
     Array.isArray(steps) &&
     steps.map(fieldsOf).every(({ atUs, fault }) => typeof atUs === 'number' && isFault(fault))
   );
+}
+
+function isRecovery(value: unknown): boolean {
+  const { syncUs = 0, lossChance = 0, others = [] } = fieldsOf(value);
+  const hasKnownFaults = Array.isArray(others) && others.every((fault) => lastingFaults.has(fault));
+  return hasKnownFaults && [syncUs, lossChance].every(Number.isFinite);
 }
 
 function isFault(value: unknown): boolean {
@@ -356,6 +406,8 @@ export function describeScript(script: Script): readonly string[] {
   for (const { atUs, fault } of script.steps) {
     lines.push(`${(atUs / 1_000_000).toFixed(3).padStart(10)} s  ${describeFault(fault)}`);
   }
+  const lasting = describeDetail(script.recovery ?? {});
+  if (script.recovers && lasting !== '') lines.push(`${'recovery'.padStart(12)}  ${lasting}`);
   return lines;
 }
 

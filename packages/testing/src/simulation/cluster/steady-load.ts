@@ -1,0 +1,83 @@
+/**
+ * The load of the recovery phase: reads and a write at every tick. A quiet cluster hides bugs in which each request
+ * postpones a timer, or in which a follower catches up only while the log does not grow.
+ */
+import type { LogIndex, Random } from '@synod/core';
+import { pick } from '../drawing.js';
+import { barrierOnly } from './applied-machine.js';
+import { SimulatedClient } from './clients.js';
+import type { SimulatedCluster } from './simulated-cluster.js';
+import type { SimulatedNode } from './simulated-node.js';
+
+/** Maximum number of pending writes. Without a limit, the queue before a slow disk would grow forever. */
+const writersMax = 4;
+
+/** Sends requests at every tick, and knows which of them are still owed an answer. */
+export class SteadyLoad {
+  readonly clients: readonly SimulatedClient[];
+  readonly #cluster: SimulatedCluster;
+  readonly #healthy: readonly SimulatedNode[];
+  readonly #random: Random;
+  /** Reads that were neither answered nor refused, oldest first. */
+  readonly #pendingReads = new Set<{ readonly node: SimulatedNode; readonly beganUs: number }>();
+  /** For each node, when its latest answered read began. */
+  readonly #answeredReadUs = new Map<SimulatedNode, number>();
+
+  constructor(cluster: SimulatedCluster, healthy: readonly SimulatedNode[], random: Random) {
+    this.#cluster = cluster;
+    this.#healthy = healthy;
+    this.#random = random;
+    this.clients = Array.from(
+      { length: writersMax },
+      (_, position) => new SimulatedClient(cluster, random.fork(`client ${position}`), { thinks: false }),
+    );
+  }
+
+  /** Reads at the leader and at a healthy node, and lets idle clients send requests until one of them writes. */
+  tick(): void {
+    const leader = this.#cluster.nodeAt('leader');
+    const other = pick(this.#random, this.#healthy);
+    if (leader !== undefined) this.#read(leader, 'index');
+    if (other !== leader) this.#read(other);
+    for (const client of this.clients) {
+      if (client.isWaiting || !client.maySend) continue;
+      if (client.send() === 'write') return;
+    }
+  }
+
+  /**
+   * Describes the first thing that the cluster has yet to do, or returns `undefined` if it has made progress since a time.
+   *
+   * @param members - The nodes that must serve.
+   * @param committed - The highest index that was committed at that time.
+   */
+  missingProgress(
+    members: readonly SimulatedNode[],
+    sinceUs: number,
+    committed: LogIndex,
+  ): string | undefined {
+    for (const { id, applied } of members)
+      if (applied.index < committed) return `${id} has applied ${applied.index} of ${committed} entries`;
+    if (this.clients.some((client) => client.waitingSinceUs <= sinceUs)) return 'a client has no answer';
+    for (const node of members)
+      if ((this.#answeredReadUs.get(node) ?? 0) < sinceUs) return `${node.id} answers no reads`;
+    for (const { node, beganUs } of this.#pendingReads)
+      if (beganUs <= sinceUs && members.includes(node)) return `a read at ${node.id} has no outcome`;
+    return undefined;
+  }
+
+  #read(node: SimulatedNode, mode?: 'index'): void {
+    // A sync that began before the recovery phase can still stop a healthy node once.
+    if (!node.isResponsive) return;
+    const read = { node, beganUs: this.#cluster.queue.nowUs };
+    this.#pendingReads.add(read);
+    node.read(
+      barrierOnly,
+      ({ type }) => {
+        this.#pendingReads.delete(read);
+        if (type === 'answered') this.#answeredReadUs.set(node, read.beganUs);
+      },
+      mode,
+    );
+  }
+}
