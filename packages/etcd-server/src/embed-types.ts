@@ -9,7 +9,7 @@ import type { PortTls } from './http/client-access.js';
 export interface EmbedOptions extends ApplicationOptions, SettingOptions<StoreSettings> {
   /** Opens a port for `etcdctl` and for clients in other processes. Default: none. */
   readonly serve?: ServeOptions | undefined;
-  /** Options of {@link EmbeddedStore.client}, such as the time limit of its calls. */
+  /** Options of {@link EmbeddedStore.client}, such as the time limit of its calls. Default: as for `connect`. */
   readonly client?: ClientOptions | undefined;
   /** Publishes the URL of this node's `requestHandler`, and switches recordings and traces on. Default: none of these. */
   readonly monitoring?: MonitoringOptions | undefined;

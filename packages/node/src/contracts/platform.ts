@@ -92,7 +92,7 @@ export interface Platform {
 export interface BackupSchedule {
   /** Time of the newest backup of this node and epoch, in milliseconds since 1970; absent if none is known. */
   newestMs?: number | undefined;
-  /** Writes backups of a `InternalNode` until it ends. Resolves when the schedule runs. */
+  /** Writes backups of a node until it ends. Resolves when the schedule runs. */
   start(node: { readonly ended: AbortSignal }, directory: string): Promise<void>;
 }
 

@@ -1,4 +1,4 @@
-/** Accepts or refuses the calls to this node, and queues them for the next turn. `InternalNode` documents them. */
+/** Accepts or refuses the calls to this node, and queues them for the next turn. `ClusterNode` and `InternalNode` document them. */
 
 import { InvalidArgumentError, type Membership, type NodeId, type SynodError } from '@synod/core';
 import { describeValue } from '@synod/core/toolkit';

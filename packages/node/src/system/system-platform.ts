@@ -54,7 +54,7 @@ export interface SystemPlatformOptions extends PeerCredentials {
   readonly machineKind?: string | undefined;
   /** Address to listen on for peers, or a path on the application's HTTP server. */
   readonly listen: ListenOptions | SharedServerOptions;
-  /** Address under which the other nodes reach this one, if it differs from `listen`, as behind a proxy. */
+  /** Address under which the other nodes reach this one, as behind a proxy. Default: that of `listen`. */
   readonly address?: string | undefined;
   /**
    * Allows a node that other machines can reach to run without `token` or client certificates. Anyone who can connect to
