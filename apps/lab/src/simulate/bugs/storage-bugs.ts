@@ -131,8 +131,8 @@ export const storageBugs: readonly PlantedBug[] = [
   }),
   inWal('listener-stops-log', 'fails when a listener of its events throws', {
     file: 'storage-wal/wal-options.ts',
-    from: 'onEvent?.(event));\n      } catch {',
-    to: 'onEvent?.(event));\n      } catch (error) { throw error;',
+    from: "guarded('onEvent of the write-ahead log', ",
+    to: '(',
   }),
   inWal('segment-not-named', 'does not make the name of a new segment durable', {
     file: 'storage-wal/log/segment-chain.ts',
