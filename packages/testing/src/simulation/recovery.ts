@@ -40,7 +40,8 @@ export function recover(cluster: SimulatedCluster): void {
 
   for (const node of faulty) node.stop();
   for (const node of healthy) node.store.syncUsMin = 0;
-  operateNormally(cluster);
+  checkElected(run(cluster, leaderTicksMax, () => hasLeader(cluster)));
+  run(cluster, workTicks);
   checkRest(cluster, healthy, [...cluster.clients, ...load.clients]);
 }
 
@@ -68,7 +69,7 @@ function checkProgress(
   faulty: readonly FaultyNode[],
   load: SteadyLoad,
 ): void {
-  const { queue, script, links, ledger, conditions } = cluster;
+  const { queue, script, links, ledger, conditions, coverage } = cluster;
   const { syncUs = 0, lossChance = 0 } = script.recovery ?? {};
   const runUnderLoad = (ticksMax: number, reached = () => false) => {
     for (let ticks = 0; ticks < ticksMax && !reached(); ticks++) {
@@ -79,11 +80,16 @@ function checkProgress(
     return reached();
   };
   checkElected(runUnderLoad(leaderTicksMax, () => hasLeader(cluster)));
+  const termBefore = cluster.nodeAt('leader')?.term;
+  const campaignsBefore = coverage.count('removed node campaigned');
   runUnderLoad(loadTicks);
   const endLoss = links.rate('loss', lossChance);
   runUnderLoad(lossTicks);
   endLoss();
   runUnderLoad(loadTicks);
+  const hasCampaigned = coverage.count('removed node campaigned') > campaignsBefore;
+  if (hasCampaigned && cluster.nodeAt('leader')?.term === termBefore)
+    coverage.reach('removed node caused no election');
 
   const sinceUs = queue.nowUs;
   const committed = ledger.highestCommitted;
@@ -98,20 +104,6 @@ function checkProgress(
     'liveness',
     () => `${missing()} after ${ticksMax} ticks under load in the recovery phase`,
   );
-}
-
-/** Waits for a leader among the remaining nodes, and runs with the clients of the script alone. */
-function operateNormally(cluster: SimulatedCluster): void {
-  const { coverage } = cluster;
-  checkElected(run(cluster, leaderTicksMax, () => hasLeader(cluster)));
-  const termBefore = cluster.nodeAt('leader')?.term;
-  const campaignsBefore = coverage.count('removed node campaigned');
-  run(cluster, workTicks);
-  if (
-    coverage.count('removed node campaigned') > campaignsBefore &&
-    cluster.nodeAt('leader')?.term === termBefore
-  )
-    coverage.reach('removed node caused no election');
 }
 
 /** Stops new requests, and checks that all work in progress ends. */
