@@ -13,6 +13,8 @@ const published = workspaces().filter(({ manifest }) => manifest.private !== tru
 const independent = ['balancer', 'core', 'integrity', 'paxos', 'raft', 'transport-ws'].map(
   (name) => `@synod/${name}`,
 );
+/** These are stable too, but users do not need them, so they are not in the API reference. */
+const sharedHelpers = ['@synod/core/engine-parts', '@synod/core/toolkit'];
 /** These share one version, because they use each other's internal entry points. */
 const together = published.map(({ name }) => name).filter((name) => !independent.includes(name));
 
@@ -48,8 +50,9 @@ export function checkRanges({ name, version, dependencies, peerDependencies }) {
   // Nothing keeps a user from combining any two versions, so every entry point must be stable.
   const { directory, manifest } = published.find((each) => each.name === name);
   const { entryPoints } = readJson(path.join(root, directory, 'typedoc.json'));
-  const undocumented = Object.values(manifest.exports)
-    .flatMap((target) => target['@synod/source'] ?? [])
+  const undocumented = Object.entries(manifest.exports)
+    .filter(([entry]) => !sharedHelpers.includes(path.posix.join(name, entry)))
+    .flatMap(([, target]) => target['@synod/source'] ?? [])
     .filter((source) => source.includes('internal') || !entryPoints.includes(path.posix.normalize(source)));
   assert.deepEqual(undocumented, [], 'every entry point must be public, and in the API reference');
 }

@@ -101,7 +101,11 @@ export class Random {
     return copy;
   }
 
-  /** Exposes the private fields for writing or reading a checkpoint. */
+  /**
+   * Exposes the private fields for writing or reading a checkpoint.
+   *
+   * @internal
+   */
   visitFields(visit: FieldVisitor): void {
     this.#state.set(visit(this.state()));
   }

@@ -1,7 +1,9 @@
 /**
  * Helpers for packages that implement the contracts, such as an engine, a storage or a transport: argument checks,
- * descriptions of values for error messages, assertions, timer limits and abort signals. This entry point is as stable
- * as the main one.
+ * descriptions of values for error messages, assertions, timer limits and abort signals.
+ *
+ * For Synod's own packages, and so not in the API reference. It follows semantic versioning, because their versions are
+ * independent of this package's.
  *
  * @packageDocumentation
  */

@@ -24,13 +24,13 @@ export interface ServeOptions {
   /** URL that the member list shows to clients. Default: `host` and `port`; for a wildcard, the host of this node's address. */
   readonly url?: string | undefined;
   /**
-   * Key and certificate of the port. With `ca`, clients must present a certificate that this authority has signed. Each
-   * is PEM, or the path of a PEM file, which is read again when it changes.
+   * Key and certificate of the port. With `ca`, clients must present a certificate that this authority has signed. Each is
+   * PEM, or the path of a PEM file, which is read again when it changes. Default: none.
    */
   readonly tls?: PortTls | undefined;
   /**
    * Secret of at least 16 characters that clients send as `Authorization: Bearer TOKEN`. With a list, each is accepted.
-   * `etcdctl` cannot send it, so use `tls.ca` for that program.
+   * `etcdctl` cannot send it, so use `tls.ca` for that program. Default: none.
    */
   readonly token?: string | readonly string[] | undefined;
   /**

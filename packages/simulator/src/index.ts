@@ -3,18 +3,12 @@
  * and write-ahead log under crashes, lost writes, disk errors, partitions, pauses and clock drift, and reduces a failure
  * to a short script. The same seed always gives the same run.
  *
+ * Experimental: names, options and the format of scripts may change in any minor version.
+ *
+ * @experimental
  * @packageDocumentation
  */
 export type { ClientOperation, ClientTurn, ClockGuarantee, Workload } from '@synod/testing/simulation';
-export {
-  type DeployFaultKind,
-  type DeployRoundKind,
-  type DeployScript,
-  deployFaultKinds,
-  drawDeployScript,
-  parseDeployScript,
-} from './deploys/deploy-script.js';
-export { runDeploys } from './deploys/run-deploys.js';
 export type { TimedFault } from './failed-run.js';
 export { type RuntimeReport, type RuntimeRunOptions, runRuntime } from './run-runtime.js';
 export {

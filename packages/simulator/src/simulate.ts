@@ -47,7 +47,7 @@ export interface SimulationOptions<
   readonly faults?: readonly RuntimeFaultKind[] | undefined;
   /** Whether a failing run is reduced to the faults that are needed to reproduce the failure. Default true. */
   readonly shrinks?: boolean | undefined;
-  /** Runs this script instead of seeds: `failure.script` of an earlier report, or its JSON. */
+  /** Runs this script instead of seeds: `failure.script` of an earlier report, or its JSON. Default: none. */
   readonly script?: RuntimeScript | string | undefined;
 }
 
@@ -71,6 +71,8 @@ export interface SimulationReport extends BatchTotals {
  * const report = await simulate({ engine: { create: createRaftEngine, codec: raftMessageCodec }, workload });
  * if (report.failure !== undefined) throw new Error(report.explanation);
  * ```
+ *
+ * @experimental
  */
 export async function simulate<
   Message extends EngineMessage,

@@ -45,7 +45,7 @@ export interface ObserverOptions {
   readonly cluster: string;
   /** Version of the application, for the status. Default `unknown`. */
   readonly version?: string | undefined;
-  /** A digest of the application's code. The diagnosis reports nodes on which it differs. */
+  /** A digest of the application's code. The diagnosis reports nodes on which it differs. Default: none. */
   readonly code?: string | undefined;
   /** How the node is started. Findings and errors name the options of this program. Default `library`. */
   readonly program?: Program | undefined;
@@ -53,7 +53,10 @@ export interface ObserverOptions {
   readonly record?: RecordOptions | undefined;
   /** Creates OpenTelemetry spans for writes. The application registers the SDK itself. Default `false`. */
   readonly traces?: boolean | undefined;
-  /** Returns a hash of the state, with which `synod replay` compares nodes. Called after every batch, so it must be cheap. */
+  /**
+   * Returns a hash of the state, with which `synod replay` compares nodes. Called after every batch, so it must be cheap.
+   * Default: none.
+   */
   readonly stateHash?: (() => string) | undefined;
   /** Describes a command in a few words, for the dashboard's log. Must not throw. Default: its size. */
   readonly describeCommand?: ((command: Uint8Array) => string) | undefined;

@@ -1,7 +1,7 @@
 /** `npm run sim`: batches of seeds, replay of a script, and the search for planted bugs, for all simulations. */
 import * as fs from 'node:fs/promises';
 import * as os from 'node:os';
-import { deployFaultKinds } from '@synod/simulator';
+import { deployFaultKinds } from '@synod/simulator/internal';
 import { applicationFaultKinds } from '@synod/simulator/internal/applications';
 import { faultKinds } from '@synod/testing/simulation';
 import { Command, InvalidArgumentError, Option } from 'commander';

@@ -9,8 +9,8 @@ export interface Clock {
   /**
    * Calls a function once after a delay.
    *
-   * @param delayMs - Milliseconds from now, at least 0. A clock that uses platform timers limits the value with
-   * {@link timerDelayMs}.
+   * @param delayMs - Milliseconds from now, at least 0. A clock that uses platform timers limits the value to
+   * their maximum of 2^31 - 1.
    * @returns Function that cancels the timer if it has not fired yet.
    */
   after(delayMs: number, callback: () => void): () => void;

@@ -12,9 +12,9 @@ import { field } from './inputs.js';
 /** The founding members of a group, as a list of ids or in full. */
 export type Founders =
   | {
-      /** Ids of the founding voters. Every node must give the same ids, in any order. */
+      /** Ids of the founding voters. Every node must give the same ids, in any order. Required unless `membership` is given. */
       readonly members: readonly NodeId[];
-      /** Not allowed together with `members`. */
+      /** Instead of `members`: the founders with their roles, ordinals and addresses. Default: made from `members`. */
       readonly membership?: undefined;
     }
   | {
@@ -24,11 +24,18 @@ export type Founders =
       readonly members?: undefined;
     };
 
-/**
- * {@link EngineStart} with defaults: `seed` is the id, and `recovered` is an empty storage. A node that
- * has run before must pass `recovered`, or it forgets its votes and the group can lose committed commands.
- */
-export type StartOptions = Pick<EngineStart, 'id'> & Optional<Omit<EngineStart, 'membership'>> & Founders;
+/** {@link EngineStart} with defaults. */
+export type StartOptions = Pick<EngineStart, 'id'> &
+  Optional<Omit<EngineStart, 'id' | 'membership' | 'recovered' | 'seed'>> &
+  Founders & {
+    /**
+     * State that the storage recovered. Default: that of an empty storage. A node that has run before must pass it, or it
+     * forgets its votes and the group can lose committed commands.
+     */
+    readonly recovered?: RecoveredState | undefined;
+    /** Seed of the engine's random numbers; different on each node. Default: the id. */
+    readonly seed?: number | string | undefined;
+  };
 
 const sharedNames = [
   ...['id', 'members', 'membership', 'recovered', 'seed', 'limits', 'savesInFlightMax'],

@@ -7,7 +7,7 @@ import { parseInteger } from '../checks/arguments.js';
 import { InvalidArgumentError } from '../errors.js';
 import { entryBytes } from './entry.js';
 
-/** Limits of storage, transport and runtime, in bytes. Entries are counted by {@link entryBytes}. */
+/** Limits of storage, transport and runtime, in bytes. An entry counts as its data plus 32 bytes. */
 export interface EngineLimits {
   /** Maximum length of a proposed command. */
   readonly commandBytesMax: number;

@@ -31,7 +31,7 @@ export interface Membership {
    * a majority of these too. Empty otherwise.
    */
   readonly outgoingVoters: readonly NodeId[];
-  /** Greatest ordinal that a removed member had: see {@link nextOrdinal}. Must be copied to the next membership. */
+  /** Greatest ordinal that a removed member had, so that none is used again. Must be copied to the next membership. */
   readonly ordinalMax?: number;
   /**
    * The configured list of voters that took effect last, for a host that changes the voters by configuration. Engines

@@ -85,6 +85,8 @@ interface Planned<Item> {
 /**
  * A priority queue of timers or simulated events, ordered by time in any unit. Items with the same time keep their
  * order. A binary heap, because a simulation has millions of events.
+ *
+ * @internal
  */
 export class Timetable<Item> {
   readonly #heap: Planned<Item>[] = [];

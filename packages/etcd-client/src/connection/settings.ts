@@ -17,9 +17,14 @@ import { rotatingLookup } from './lookup.js';
 
 /** Options of a client, however it reaches the store. */
 export interface ClientOptions {
-  /** The user, if the store has authentication enabled. The client logs in again whenever its token has expired. */
+  /**
+   * The user, if the store has authentication enabled. The client logs in again whenever its token has expired. Default:
+   * none.
+   */
   readonly user?: { readonly name: string; readonly password: string } | undefined;
-  /** A token to send with every call as `authorization: Bearer`, such as that of `synod node --token-file`. */
+  /**
+   * A token to send with every call as `authorization: Bearer`, such as that of `synod node --token-file`. Default: none.
+   */
   readonly token?: string | undefined;
   /** Default time limit of an operation in milliseconds, including retries. Default 10,000. */
   readonly timeoutMs?: number | undefined;
@@ -41,9 +46,12 @@ export interface ConnectOptions extends ClientOptions {
 export interface TlsOptions {
   /** The authorities that sign the servers' certificates. Default: those that Node trusts. */
   readonly ca?: string | Buffer | (string | Buffer)[] | undefined;
-  /** The client's certificate, if the servers ask for one. Without `user`, etcd takes its common name as the user. */
+  /**
+   * The client's certificate, if the servers ask for one. Without `user`, etcd takes its common name as the user. Default:
+   * none.
+   */
   readonly cert?: string | Buffer | undefined;
-  /** The private key of `cert`. */
+  /** The private key of `cert`. Default: none. */
   readonly key?: string | Buffer | undefined;
   /** The name that the servers' certificates must have. Default: the host of each endpoint. */
   readonly servername?: string | undefined;

@@ -14,7 +14,7 @@ import type { HandlerOptions, RequestHandler } from './request-handler.js';
 export interface MonitoringOptions {
   /**
    * URL at which operators reach this node's `requestHandler`, such as `http://10.0.0.1:8080/ops`. The other nodes learn
-   * it, so a gateway that knows one node finds all.
+   * it, so a gateway that knows one node finds all. Default: none.
    */
   readonly url?: string | undefined;
   /** Records every step of the consensus engine, for `synod replay`. Default: off. */

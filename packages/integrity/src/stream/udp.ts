@@ -5,7 +5,7 @@ import { DeliveryStream, type StreamOptions, streamOptionNames } from './deliver
 
 /** Options of {@link udpStream}. */
 export interface UdpStreamOptions extends StreamOptions {
-  /** Port of the peer. Without it, the stream waits for the first peer that connects to the socket. */
+  /** Port of the peer. By default, the stream waits for the first peer that connects to the socket. */
   readonly port?: number | undefined;
   /** Name or address of the peer. Default: this machine. */
   readonly host?: string | undefined;

@@ -57,9 +57,9 @@ export interface Setting<Value = unknown> extends SettingDetails<Value> {
 export interface JwtSettings {
   /** Signing method, such as `RS256`. */
   readonly method: string;
-  /** Private key in PEM format; for the `HS` methods, the secret. */
+  /** Private key in PEM format; for the `HS` methods, the secret. Default: none, so tokens are only verified. */
   readonly privateKey?: string | Uint8Array | undefined;
-  /** Public key in PEM format. */
+  /** Public key in PEM format. Default: derived from `privateKey`. */
   readonly publicKey?: string | Uint8Array | undefined;
   /** Time from the issue of a token to its expiry, in seconds. */
   readonly ttlSeconds: number;

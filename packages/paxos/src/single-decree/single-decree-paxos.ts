@@ -146,7 +146,7 @@ export interface SingleDecreeStart {
   readonly id: NodeId;
   /** The quorum rule, the same on every node. Default: majorities in both phases. */
   readonly quorums?: QuorumRule | undefined;
-  /** The last durable record of this node. Omit it only for a node that has never saved one. */
+  /** The last durable record of this node. Default: none, which is right only for a node that has never saved one. */
   readonly recovered?: Uint8Array | undefined;
   /** Random seed for this node's backoff. It must differ between nodes. Default: the id. */
   readonly seed?: number | string | undefined;

@@ -112,7 +112,11 @@ export async function lockDirectory(directory: string, silenceMs = 5 * renewEver
   }
 }
 
-/** Tells processes apart as the lock of a directory does, also if they have had the same id. */
+/**
+ * Tells processes apart as the lock of a directory does, also if they have had the same id.
+ *
+ * @internal
+ */
 export const processTable = {
   /** Returns a text that identifies this process. */
   own: (): string => JSON.stringify(describeProcess(0, false)),

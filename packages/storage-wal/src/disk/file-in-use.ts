@@ -12,6 +12,8 @@ const retryMs = 50;
  *
  * @param call - A call that has no effect when it is refused.
  * @throws The last error of the call. Windows gives the same codes for a missing permission.
+ *
+ * @internal
  */
 export async function retryWhileInUse<Value>(call: () => Promise<Value>): Promise<Value> {
   parseFunction(call, 'call');

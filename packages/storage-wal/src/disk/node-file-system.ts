@@ -75,6 +75,8 @@ async function withDescriptor<Value>(call: () => Promise<Value>): Promise<Value>
  * same, but hangs if the parent does not allow subdirectories, as with `/proc/data` (seen in Node.js 20).
  *
  * @throws The platform's error when the path is not a directory or cannot be created.
+ *
+ * @internal
  */
 export async function createDirectory(directory: string): Promise<void> {
   parseString(directory, 'directory');

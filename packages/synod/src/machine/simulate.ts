@@ -28,7 +28,7 @@ export interface SimulateOptions<State, Commands> {
   /** Commands that clients call, with functions that generate random inputs for them. */
   readonly commands: CommandInputs<Commands>;
   /**
-   * Checks the state after every command.
+   * Checks the state after every command. Default: no check.
    *
    * @param state - The state, which cannot be changed.
    * @returns `true` or `undefined` if the state is right. Otherwise `false`, or what is wrong. It may also throw.
@@ -88,6 +88,8 @@ const lateTimersMax = 1000;
  *   check: (state) => (state.held.size <= 1 ? undefined : 'there are two locks'),
  * });
  * ```
+ *
+ * @experimental
  */
 export async function simulate<State, Commands>(
   machine: Machine<State, Commands>,

@@ -16,6 +16,14 @@ import type { Node } from './node.js';
 export interface ClusterOptions extends SettingOptions<NodeSettings> {
   /** Number of nodes, 1 to 9. They are called `n1`, `n2` and so on. Default 3. */
   readonly size?: number | undefined;
+  /** Time without a message from the leader after which an election starts, in milliseconds. Default 50. */
+  readonly electionTimeoutMs?: number | undefined;
+  /** Time between the leader's heartbeats in milliseconds. Default: a fifth of the election timeout, at most 100. */
+  readonly heartbeatMs?: number | undefined;
+  /** Number of applied log entries between snapshots. Default 100. */
+  readonly snapshotEntries?: number | undefined;
+  /** Number of log entries to keep although a snapshot covers them. Default 10. */
+  readonly retainedEntries?: number | undefined;
 }
 
 /** A cluster in this process. */

@@ -2,7 +2,11 @@
 import type { ConsensusEngine, EngineMessage, MessageCodec, NodeId } from '@synod/core';
 import { EngineRecorder, type RecorderOptions } from '@synod/core/recording';
 
-/** Records the engines of all nodes, across their restarts. */
+/**
+ * Records the engines of all nodes, across their restarts.
+ *
+ * @internal
+ */
 export class ClusterRecorder {
   readonly #shared;
   readonly #running = new Map<NodeId, { readonly run: number; end(reason: string): void }>();

@@ -17,7 +17,11 @@ export function pick<Item>(random: Random, items: readonly Item[]): Item {
   return item;
 }
 
-/** Draws an exponentially distributed time with the given mean. */
+/**
+ * Draws an exponentially distributed time with the given mean.
+ *
+ * @internal
+ */
 export function exponential(random: Random, mean: number): number {
   parseObject(random, 'random');
   return -naturalLogarithm(1 - random.float()) * mean;

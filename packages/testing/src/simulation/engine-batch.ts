@@ -53,6 +53,8 @@ export interface EngineSimulationReport extends BatchTotals {
  * const report = simulateEngine({ engine, workload, seeds: [1, 100], ticks: 2000 });
  * if (report.failure !== undefined) throw new Error(report.explanation);
  * ```
+ *
+ * @experimental
  */
 export function simulateEngine<
   Message extends EngineMessage,
@@ -77,6 +79,8 @@ export function simulateEngine<
  * Yields the seeds of a range. Default: 1 to 20.
  *
  * @throws InvalidArgumentError when the range is invalid.
+ *
+ * @internal
  */
 export function* seedsIn([first, last]: readonly [number, number] = [1, 20]): Iterable<number> {
   parseInteger(first, 'first seed', 0);
@@ -85,7 +89,11 @@ export function* seedsIn([first, last]: readonly [number, number] = [1, 20]): It
   for (let seed = first; seed <= last; seed++) yield seed;
 }
 
-/** Sums up the reports of a batch. */
+/**
+ * Sums up the reports of a batch.
+ *
+ * @internal
+ */
 export class Tally {
   readonly #faults = new Coverage();
   readonly #coverage = new Coverage();

@@ -3,7 +3,11 @@ import { FingerprintBuilder } from '@synod/core';
 import { Timetable } from '@synod/core/memory';
 import { invariant } from '@synod/core/toolkit';
 
-/** Clock and event queue of a simulation. Times are integers in microseconds. */
+/**
+ * Clock and event queue of a simulation. Times are integers in microseconds.
+ *
+ * @internal
+ */
 export class EventQueue {
   readonly #events = new Timetable<() => void>();
   readonly #trace = new FingerprintBuilder();

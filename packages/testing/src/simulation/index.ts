@@ -4,6 +4,9 @@
  * Checks safety after every step and liveness after the faults end, and reduces a failure to a short script. The same
  * seed always gives the same run. To run a state machine on the real runtime, use `@synod/simulator`.
  *
+ * Experimental: names, options and the format of scripts may change in any minor version.
+ *
+ * @experimental
  * @packageDocumentation
  */
 export type { EngineStep } from '@synod/core/recording';

@@ -144,7 +144,11 @@ export class RegisterMachine implements StateMachine<RegisterAnswer> {
   }
 }
 
-/** Maximum length of a value, which keeps `append` fast. */
+/**
+ * Maximum length of a value, which keeps `append` fast.
+ *
+ * @internal
+ */
 export const valueCharactersMax = 24;
 
 function sorted<Key extends string | number, Value>(map: ReadonlyMap<Key, Value>): readonly [Key, Value][] {

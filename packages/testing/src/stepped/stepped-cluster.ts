@@ -33,7 +33,7 @@ export interface SteppedClusterOptions<Message extends EngineMessage> {
   readonly ids?: readonly NodeId[] | undefined;
   /** Learners of the new group. Default: none. */
   readonly learners?: readonly NodeId[] | undefined;
-  /** Nodes that also run, but are not members at first. */
+  /** Nodes that also run, but are not members at first. Default: none. */
   readonly spare?: readonly NodeId[] | undefined;
   /** Seed of all random numbers. Default 1. */
   readonly seed?: number | undefined;
@@ -41,7 +41,7 @@ export interface SteppedClusterOptions<Message extends EngineMessage> {
   readonly disks?: Readonly<Record<NodeId, DiskModel>> | undefined;
   /** Whether to check the engine contract at every step. Default `true`. Without the checks, steps are faster. */
   readonly checks?: boolean | undefined;
-  /** Is told everything that a node does, in order, from the node's first start on. */
+  /** Is told everything that a node does, in order, from the node's first start on. Default: none. */
   readonly observe?: ((node: SteppedNode<Message>, activity: NodeActivity<Message>) => void) | undefined;
 }
 

@@ -5,7 +5,7 @@ import {
   drawDeployScript,
   parseDeployScript,
   runDeploys,
-} from '@synod/simulator';
+} from '@synod/simulator/internal';
 import type { Outputs, Parts, Run, RunOptions, Simulation } from '../simulation.js';
 import { KvWorkload } from './kv-workload.js';
 

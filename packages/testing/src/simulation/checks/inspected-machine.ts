@@ -14,7 +14,11 @@ import {
 } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
 
-/** Parameters of an {@link InspectedMachine}. */
+/**
+ * Parameters of an {@link InspectedMachine}.
+ *
+ * @internal
+ */
 export interface InspectionParts<Output> {
   /** The state machine, new and empty. */
   readonly machine: StateMachine<Output>;
@@ -26,7 +30,11 @@ export interface InspectionParts<Output> {
   readonly onApplied?: (index: LogIndex) => void;
 }
 
-/** Wraps a user's state machine and checks it. */
+/**
+ * Wraps a user's state machine and checks it.
+ *
+ * @internal
+ */
 export class InspectedMachine<Output> implements StateMachine<Output> {
   readonly readsCommandsInPlace: boolean;
   readonly hasLazySnapshots: boolean;
@@ -123,7 +131,11 @@ export class InspectedMachine<Output> implements StateMachine<Output> {
   }
 }
 
-/** Returns the digest of the whole state; `undefined` if `snapshot` throws or does not return bytes. */
+/**
+ * Returns the digest of the whole state; `undefined` if `snapshot` throws or does not return bytes.
+ *
+ * @internal
+ */
 export function stateDigest(machine: StateMachine<unknown>): string | undefined {
   const bytes = bytesOf(machine);
   return bytes === undefined ? undefined : new FingerprintBuilder().bytes(bytes).digest();

@@ -326,7 +326,11 @@ export interface Script {
   readonly steps: readonly ScriptStep[];
 }
 
-/** Returns the names of a number of nodes: n1, n2 and so on. */
+/**
+ * Returns the names of a number of nodes: n1, n2 and so on.
+ *
+ * @internal
+ */
 export function nodeIds(nodes: number): readonly NodeId[] {
   return Array.from({ length: nodes }, (_, position) => `n${position + 1}`);
 }
