@@ -20,6 +20,7 @@ import { pick } from '@synod/testing/simulation';
 import { createSocketTransport } from '@synod/transport-ws/portable';
 import type { Parts, Run, RunnableScript, RunOptions, Simulation } from '../simulation.js';
 import { EtcdWorkload } from './etcd-workload.js';
+import { withFailingListener } from './failing-listener.js';
 import { KvWorkload } from './kv-workload.js';
 import { onSimulatedSockets } from './simulated-sockets.js';
 
@@ -68,7 +69,7 @@ export function subjectFor(
   return {
     engine: node ? engine : withDrawnLimits(engine, parts),
     otherEngine: engine === 'raft' ? 'paxos' : 'raft',
-    storage: drawnWal(parts.openWal),
+    storage: drawnWal(withFailingListener(parts.openWal)),
     createWorkload: (report) =>
       node ? new EtcdWorkload(report, parts.EtcdServer) : new KvWorkload(parts.createStore),
     openNode: parts.openNode,
