@@ -62,6 +62,9 @@ const stateChanges: Record<keyof RaftState, Change<RaftState>> = {
   ticks: (state) => {
     state.ticks++;
   },
+  backoffEndTick: (state) => {
+    state.backoffEndTick++;
+  },
   electionBackoff: (state) => {
     state.electionBackoff++;
   },

@@ -13,7 +13,8 @@ const savesPerElection = 4;
 /** Counts a tick of a node that is not the leader, and returns whether it is time to campaign. */
 export function tickElectionClock(state: EngineState): boolean {
   const isSaveSlow = savesPerElection * state.stalledTicks >= state.settings.electionTicks;
-  if (isSaveSlow && state.leader === undefined) state.electionBackoff ||= 1;
+  if (isSaveSlow && state.leader === undefined) noteSlowElection(state);
+  if (state.ticks >= state.backoffEndTick) state.electionBackoff = 0;
   state.electionElapsed++;
   if (state.electionElapsed < state.electionTimeout) return false;
   // Pre-votes need no disk. If they time out, a longer wait would only delay the election after the partition.
@@ -34,7 +35,13 @@ export function resetElectionClock(state: EngineState): void {
  * campaigns again: otherwise another candidate or a leader has ended the campaign.
  */
 export function noteLateVote(state: EngineState): void {
-  if (state.role === 'pre-candidate' || state.role === 'candidate') state.electionBackoff ||= 1;
+  if (state.role === 'pre-candidate' || state.role === 'candidate') noteSlowElection(state);
+}
+
+/** Allows longer waits for as long as the slowest election takes. Then the disks must prove to be slow again. */
+function noteSlowElection(state: EngineState): void {
+  state.electionBackoff ||= 1;
+  state.backoffEndTick = state.ticks + savesPerElection * state.settings.saveTicksMax;
 }
 
 /** Must be called for each new term. Doubles the wait of slow elections, until it suffices for the slowest allowed saves. */

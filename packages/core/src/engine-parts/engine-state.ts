@@ -49,6 +49,8 @@ export interface EngineState<Message extends EngineMessage = EngineMessage> {
   electionTimeout: number;
   /** Factor on the election timeout; 0 unless elections have been slow since this node last knew a leader. */
   electionBackoff: number;
+  /** Value of `ticks` at which that factor is reset. */
+  backoffEndTick: number;
   /** Ticks since the engine was started, including missed ones. */
   ticks: number;
   /** Ticks since the last message from a leader of any term, capped at `electionTicks`. */
@@ -130,6 +132,7 @@ export function initialState<Message extends EngineMessage>(
     heartbeatElapsed: 0,
     electionTimeout: settings.electionTicks,
     electionBackoff: 0,
+    backoffEndTick: 0,
     ticks: 0,
     // Treat a restart as if a leader had just been heard from. Before the restart, this node may have answered a leader
     // whose lease depends on that answer.

@@ -114,11 +114,11 @@ export class Progress {
 
   /**
    * Starts replication at the first missing slot. Called for the acceptor's first message to this leader, and for the
-   * first one after a snapshot.
+   * first one after a snapshot. That message may be older than the snapshot, whose slots therefore do not count as missing.
    */
   replicate(): void {
     this.state = 'replicate';
-    this.rewind(this.matchIndex + 1);
+    this.rewind(Math.max(this.matchIndex, this.catchUpIndex ?? 0) + 1);
   }
 
   /** Retransmits, starting at the given slot. Values already sent for later slots are considered lost. */

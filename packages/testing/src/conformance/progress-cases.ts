@@ -74,6 +74,19 @@ export const progressCases: EngineCases = {
     assert(keptEntries(cluster) === 0, 'nothing is kept for a node that had caught up');
   },
 
+  'sends no second snapshot for an answer that was sent before the first one arrived': (engine) => {
+    const { cluster, offer } = clusterInTransfer(engine, {});
+    cluster.heal();
+    for (let ticks = 0; ticks < 4; ticks++) cluster.step('n1', { type: 'tick' });
+    cluster.receive(cluster.network.splice(0));
+    const olderAnswers = cluster.network.splice(0);
+    cluster.receive([offer, ...olderAnswers]);
+    assert(
+      cluster.network.every((message) => engine.codec.offeredSnapshot(message) === undefined),
+      'the snapshot is offered once',
+    );
+  },
+
   'keeps no more than retainedBytes for a node that gets a snapshot': (engine) => {
     const { cluster } = clusterInTransfer(engine, { retainedBytes: 3500 });
     for (let round = 0; round < 6; round++) {
