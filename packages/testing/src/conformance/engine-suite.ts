@@ -13,6 +13,8 @@ import {
 } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
 import { assert } from '../stepped/contract-check.js';
+import { changeCases } from './change-cases.js';
+import { durabilityCases } from './durability-cases.js';
 import {
   assertCommands,
   awaitLeader,
@@ -28,6 +30,10 @@ import {
 import { hostCases } from './host-cases.js';
 import { progressCases } from './progress-cases.js';
 import { leadershipCases, logCases, membershipCases } from './protocol-cases.js';
+import { readCases } from './read-cases.js';
+import { repairCases } from './repair-cases.js';
+import { replicationCases } from './replication-cases.js';
+import { transferCases } from './transfer-cases.js';
 
 /**
  * Returns the test cases of the engine contract for one engine. Each case creates its own clusters and is independent
@@ -53,6 +59,12 @@ export function engineCases<Message extends EngineMessage>(
     ...progressCases,
     ...hostCases,
     ...membershipCases,
+    ...changeCases,
+    ...durabilityCases,
+    ...replicationCases,
+    ...readCases,
+    ...transferCases,
+    ...repairCases,
     ...inputCases,
   };
   return Object.entries(cases).map(([name, run]) => ({ name, run: () => run(engine) }));

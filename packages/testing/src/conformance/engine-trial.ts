@@ -11,6 +11,7 @@ import {
   type Refusal,
   type RefusalCode,
 } from '@synod/core';
+import type { LeaseBound } from '@synod/core/engine-parts';
 import { assert } from '../stepped/contract-check.js';
 import { SteppedCluster, type SteppedClusterOptions } from '../stepped/stepped-cluster.js';
 
@@ -28,6 +29,14 @@ export interface ConformanceLimits {
   readonly retainedEntries?: number | undefined;
   /** Maximum bytes of the entries that are kept after a snapshot covers them. */
   readonly retainedBytes?: number | undefined;
+  /** Maximum bytes of entries in one save; a longer single entry is saved alone. */
+  readonly saveBytesMax?: number | undefined;
+  /** Maximum bytes of entries in flight to one node; the latest message may exceed it. */
+  readonly bytesInFlightMax?: number | undefined;
+  /** Maximum number of entries that a learner may lack when it becomes a voter. */
+  readonly promotionLagEntriesMax?: number | undefined;
+  /** Turns leader leases on. */
+  readonly lease?: LeaseBound | undefined;
 }
 
 /** The engine under test. */
@@ -94,6 +103,23 @@ export function awaitLeader(cluster: Cluster): NodeId {
 /** Proposes one command under a given proposal number. */
 export function proposeAs(cluster: Cluster, id: NodeId, proposal: number, text: string): void {
   cluster.step(id, { type: 'propose', commands: [{ proposal, data: encodeUtf8(text) }] });
+}
+
+/** Delivers the messages in flight, but not the answers to them. */
+export function deliverOnce(cluster: Cluster): void {
+  for (const message of cluster.network.splice(0)) cluster.deliver(message);
+}
+
+/** Elects a node while no time passes for the old leader, which therefore still considers itself leader. */
+export function electUnnoticed(cluster: Cluster, id: NodeId): void {
+  for (const each of cluster.nodes.keys()) cluster.step(each, { type: 'forgetLeader' });
+  cluster.elect(id);
+}
+
+/** Returns the codes of all refusals of a node, in order and separated by commas. */
+export function refusalCodes(cluster: Cluster, id: NodeId): string {
+  const codes = cluster.node(id).refused.map(({ code }) => code);
+  return codes.join();
 }
 
 /** The request that a refusal refers to. */

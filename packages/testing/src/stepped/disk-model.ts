@@ -9,6 +9,7 @@ import {
   logStart,
   type RecoveredState,
   type SnapshotMeta,
+  type StorageDamage,
 } from '@synod/core';
 
 /** A disk on which every write is atomic and in order. */
@@ -21,6 +22,8 @@ export class DiskModel {
   entries = new Map<LogIndex, Entry>();
   /** The stored snapshot. Set by the caller. */
   snapshot: SnapshotMeta | undefined;
+  /** Damage that a new engine is told of, so that it repairs its log. Set and cleared by the caller. */
+  damage: StorageDamage | undefined;
 
   /** Makes one write durable. */
   apply(write: DurableWrite): void {
@@ -53,6 +56,7 @@ export class DiskModel {
       discarded: this.discarded,
       entries: [...this.entries.values()].sort((left, right) => left.index - right.index),
       ...(this.snapshot === undefined ? {} : { snapshot: this.snapshot }),
+      ...(this.damage === undefined ? {} : { damage: this.damage }),
     };
   }
 }

@@ -1,0 +1,149 @@
+/** Cases about slow disks and crashes: nothing counts before it is durable, and nothing durable is forgotten. */
+import { assert } from '../stepped/contract-check.js';
+import {
+  assertCommands,
+  clusterOf,
+  clusterWithLeader,
+  type EngineCases,
+  electUnnoticed,
+} from './engine-trial.js';
+
+/** Cases about the order of saves and messages. */
+export const durabilityCases: EngineCases = {
+  'does not count its own unsaved entry towards a quorum': (engine) => {
+    const cluster = clusterWithLeader(engine);
+    const leader = cluster.node('n1');
+    const { commitIndex } = leader.engine.status();
+    cluster.crash('n3');
+    leader.autoSave = false;
+    cluster.propose('n1', 'x');
+    cluster.tick(4);
+    assert(
+      leader.engine.status().commitIndex === commitIndex,
+      'an entry on one of three disks is not committed',
+    );
+    cluster.save('n1');
+    assertCommands(cluster, ['x'], ['n1']);
+  },
+
+  'is elected only after the candidate and then a voter have saved the term': (engine) => {
+    const cluster = clusterOf(engine);
+    cluster.autoSave = false;
+    cluster.step('n1', { type: 'campaign' });
+    cluster.deliverAll();
+    assert(cluster.node('n2').term === 0, 'a candidate requests no votes in an unsaved term');
+    cluster.save('n1');
+    cluster.deliverAll();
+    assert(cluster.leaders().length === 0, 'a voter does not send an unsaved vote');
+    cluster.save('n2');
+    cluster.deliverAll();
+    assert(cluster.leaders().join() === 'n1', 'the saved votes of a majority elect a leader');
+  },
+
+  'saves the entries that arrive in the same turn as its snapshot': (engine) => {
+    const cluster = clusterWithLeader(engine, { retainedEntries: 0 });
+    const follower = cluster.node('n2');
+    cluster.propose('n1', 'a');
+    cluster.deliverAll();
+    follower.autoExecute = false;
+    cluster.propose('n1', 'b');
+    cluster.deliverAll();
+    cluster.snapshot('n2');
+    follower.autoExecute = true;
+    follower.executeEffects();
+    assert(
+      follower.log.join() === `${follower.term}:b`,
+      `the disk has the entry after the snapshot and no other, not "${follower.log}"`,
+    );
+  },
+
+  'acknowledges entries that need several saves only when they are saved': (engine) => {
+    const cluster = clusterWithLeader(engine, { saveBytesMax: 1 });
+    const follower = cluster.node('n2');
+    cluster.crash('n3');
+    follower.autoSave = false;
+    cluster.propose('n1', 'a', 'b', 'c');
+    for (let saves = 0; saves < 3; saves++) {
+      cluster.tick(2);
+      assert(follower.unsaved[0]?.entries.length === 1, 'a save stays within saveBytesMax');
+      assert(cluster.node('n1').commands.length <= saves, 'entries of a later save are not acknowledged');
+      follower.saveOldest();
+    }
+    cluster.deliverAll();
+    assertCommands(cluster, ['a', 'b', 'c'], ['n1', 'n2']);
+  },
+
+  'holds each acknowledgement until its own save is durable, whatever other receipts arrive': (engine) => {
+    const cluster = clusterWithLeader(engine, { savesInFlightMax: 3 });
+    const follower = cluster.node('n2');
+    cluster.crash('n3');
+    follower.autoSave = false;
+    for (const command of ['a', 'b', 'c']) {
+      cluster.propose('n1', command);
+      cluster.deliverAll();
+    }
+    follower.saveOldest();
+    for (const sequence of [1, 1000]) follower.step({ type: 'saved', receipt: { sequence } });
+    cluster.tick(4);
+    assertCommands(cluster, ['a'], ['n1']);
+    cluster.save('n2');
+    cluster.deliverAll();
+    assertCommands(cluster, ['a', 'b', 'c'], ['n1', 'n2']);
+  },
+
+  'restarts between two saves of entries that it knew to be committed': (engine) => {
+    const cluster = clusterWithLeader(engine, { saveBytesMax: 1 });
+    const follower = cluster.node('n2');
+    follower.autoSave = false;
+    cluster.propose('n1', 'a', 'b', 'c');
+    cluster.tick(4);
+    follower.saveOldest();
+    follower.saveOldest();
+    follower.autoSave = true;
+    cluster.restart('n2');
+    cluster.tick(10);
+    assertCommands(cluster, ['a', 'b', 'c']);
+  },
+
+  'restarts with a received snapshot beside the log that it was to replace': (engine) => {
+    const cluster = clusterWithLeader(engine);
+    const node = cluster.node('n1');
+    cluster.isolate('n1');
+    cluster.propose('n1', 'lost');
+    electUnnoticed(cluster, 'n2');
+    cluster.propose('n2', 'a', 'b');
+    cluster.deliverAll();
+    node.disk.snapshot = cluster.node('n2').machine;
+    cluster.restart('n1');
+    assert(node.log.length === 0, 'entries that differ from the snapshot are discarded');
+    cluster.heal();
+    cluster.propose('n2', 'c');
+    cluster.tick(10);
+    assertCommands(cluster, ['c'], ['n1']);
+  },
+
+  'gives up the leadership, and does not campaign, while its disk is stalled': (engine) => {
+    const cluster = clusterWithLeader(engine);
+    const stalled = cluster.node('n1');
+    stalled.autoSave = false;
+    cluster.propose('n1', 'x');
+    for (let ticks = 0; ticks < 200 && stalled.role === 'leader'; ticks++) cluster.tick();
+    assert(stalled.role === 'follower', 'a leader whose save never ends steps down');
+    assert(cluster.leaders().length === 1, 'another node takes over without an election timeout');
+    stalled.step({ type: 'campaign' });
+    assert(cluster.network.length === 0, 'a node whose save never ends does not campaign');
+  },
+
+  'keeps the leadership while its disk is always busy, but not stalled': (engine) => {
+    const cluster = clusterWithLeader(engine);
+    const leader = cluster.node('n1');
+    leader.autoSave = false;
+    cluster.propose('n1', 'x');
+    for (let saves = 0; saves < 20; saves++) {
+      cluster.propose('n1', 'x');
+      cluster.tick(3);
+      leader.saveOldest();
+    }
+    assert(leader.role === 'leader', 'the durations of different saves do not add up to a stall');
+  },
+};

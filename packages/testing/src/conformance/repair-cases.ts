@@ -1,0 +1,104 @@
+/** Cases about a node whose disk has lost what it had acknowledged (Alagappan et al., FAST 2018). */
+import { assert } from '../stepped/contract-check.js';
+import { DiskModel } from '../stepped/disk-model.js';
+import {
+  assertCommands,
+  awaitLeader,
+  type Cluster,
+  clusterWithLeader,
+  type Engine,
+  type EngineCases,
+} from './engine-trial.js';
+
+/** Cases about damage that the storage reports, and about a loss that only the leader reveals. */
+export const repairCases: EngineCases = {
+  'starts above every term in which its damaged disk may have voted': (engine) => {
+    const cluster = clusterWithDamage(engine);
+    const lost = cluster.node('n1').term;
+    const { term } = cluster.node('n2');
+    assert(term > lost, `a node that lost its vote of term ${lost} starts in a higher term, not in ${term}`);
+  },
+
+  'neither votes nor campaigns during a repair': (engine) => {
+    const cluster = clusterWithDamage(engine);
+    cluster.crash('n1');
+    cluster.step('n2', { type: 'campaign' });
+    assert(cluster.network.length === 0, 'a node under repair does not campaign');
+    cluster.tick(60);
+    assert(cluster.leaders().length === 0, 'a node under repair does not elect a node that lacks an entry');
+  },
+
+  'takes no part in quorum reads during a repair': (engine) => {
+    const cluster = clusterWithDamage(engine);
+    cluster.crash('n1');
+    for (const id of ['n2', 'n3']) {
+      cluster.step(id, { type: 'read', context: 1, mode: 'quorum' });
+      cluster.deliverAll();
+      assert(cluster.node(id).reads.size === 0, `${id} confirms no read that misses a committed entry`);
+    }
+  },
+
+  'takes over the leadership only after its repair, which ends when a read barrier is applied': (engine) => {
+    const cluster = clusterWithDamage(engine);
+    const damaged = cluster.node('n2');
+    damaged.autoApply = false;
+    cluster.tick(60);
+    const leader = awaitLeader(cluster);
+    damaged.step({ type: 'read', context: 1, mode: 'index' });
+    cluster.deliverAll();
+    cluster.step(leader, { type: 'transferLeadership', to: 'n2' });
+    cluster.tick(20);
+    assert(cluster.leaders().join() === leader, 'a node under repair ignores a leadership transfer');
+    damaged.autoApply = true;
+    damaged.apply();
+    cluster.step(leader, { type: 'transferLeadership', to: 'n2' });
+    cluster.deliverAll();
+    assert(cluster.leaders().join() === 'n2', 'a repaired node can lead');
+    assertCommands(cluster, ['x']);
+  },
+
+  'ends its repair at once if the read barrier is already applied': (engine) => {
+    const cluster = clusterWithDamage(engine);
+    const isRepaired = () => cluster.node('n2').events.some(({ type }) => type === 'logRepaired');
+    cluster.tick(60);
+    assert(!isRepaired(), 'a repair does not end without a read barrier');
+    cluster.step('n2', { type: 'read', context: 1, mode: 'index' });
+    cluster.deliverAll();
+    assert(isRepaired(), 'a repair ends without a further entry');
+  },
+
+  'stops taking part when the leader shows that its disk is an old copy': (engine) => {
+    const cluster = clusterWithLeader(engine);
+    const node = cluster.node('n2');
+    const backup = node.disk.copy();
+    cluster.propose('n1', 'x');
+    cluster.tick(2);
+    node.disk = backup;
+    cluster.restart('n2');
+    cluster.tick(4);
+    assert(
+      node.events.some(({ type }) => type === 'dataLossFound'),
+      'the loss of an acknowledged entry is reported',
+    );
+    cluster.crash('n1');
+    node.step({ type: 'campaign' });
+    for (let ticks = 0; ticks < 40; ticks++) node.step({ type: 'tick' });
+    assert(cluster.network.length === 0, 'a node that has lost data does not campaign');
+    cluster.tick(60);
+    assert(cluster.leaders().length === 0, 'a node that has lost data does not vote');
+  },
+};
+
+/** Creates a cluster in which `n1` and `n2` have committed `x` without `n3`, and `n2` has then lost all its data. */
+function clusterWithDamage(engine: Engine): Cluster {
+  const cluster = clusterWithLeader(engine);
+  const node = cluster.node('n2');
+  cluster.isolate('n3');
+  cluster.propose('n1', 'x');
+  cluster.deliverAll();
+  cluster.heal();
+  node.disk = new DiskModel();
+  node.disk.damage = { reason: 'a checksum is wrong', term: node.term, starts: 1 };
+  cluster.restart('n2');
+  return cluster;
+}
