@@ -1,0 +1,284 @@
+/** The rules of an acceptor and a learner (Paxos Made Simple §2.2, §2.3, §2.5), one message at a time. */
+import type { Entry } from '@synod/core';
+import { describe, expect, it } from 'vitest';
+import { slotsAheadMax } from '../src/multi-paxos/options.js';
+import { ballots, LoneNode, stopSign, value } from './lone-node.js';
+
+const { oldest, old, own, later, latest } = ballots;
+
+/** Returns the votes that a node reports after a crash, each as slot, ballot of the value, and ballot of the vote. */
+function durableVotes(n1: LoneNode): number[][] {
+  n1.node.autoSave = true;
+  n1.node.restart();
+  n1.receive('prepare', { ballot: latest });
+  const votes = n1.take('promise').flatMap((promise) => promise.votes);
+  return votes.map(({ entry, ballot }) => [entry.index, entry.term, ballot]);
+}
+
+describe('promises', () => {
+  it.each(['prepare', 'accept', 'heartbeat'] as const)(
+    'after a %s, lower ballots are refused, also after a restart',
+    (type) => {
+      const n1 = new LoneNode();
+      n1.receive('heartbeat', { ballot: oldest });
+      n1.receive(type);
+      n1.node.restart();
+      n1.receive('prepare', { ballot: old });
+      n1.receive('accept', { ballot: old, entries: [value(1, old)] });
+      n1.receive('heartbeat', { ballot: old });
+      expect(n1.take('nack').map(({ ballot }) => ballot)).toEqual([later, later, later]);
+      expect(n1.take('heartbeatAnswer')).not.toContainEqual(expect.objectContaining({ ballot: old }));
+      expect(n1.status).toMatchObject({ lastIndex: 0, leader: undefined });
+    },
+  );
+
+  it('a ballot that was only seen in an answer is not promised', () => {
+    const n1 = new LoneNode();
+    n1.receive('nack', { ballot: latest });
+    n1.receive('prepare');
+    expect(n1.node.term).toBe(later);
+    n1.receive('accept', { entries: [value(1, later)], decided: 1 });
+    expect(n1.take('accepted')).toMatchObject([{ ballot: later }]);
+    expect(n1.node.commands).toEqual(['x']);
+  });
+
+  it('a promise reports unsaved votes too, and waits for their save, as does a refusal', () => {
+    const n1 = new LoneNode();
+    n1.node.autoSave = false;
+    n1.receive('accept', { entries: [value(1, later)] });
+    n1.receive('prepare', { ballot: latest });
+    n1.receive('prepare', { ballot: old });
+    n1.node.saveOldest();
+    expect([...n1.take('promise'), ...n1.take('nack')]).toEqual([]);
+    n1.node.saveOldest();
+    expect(n1.take('promise')).toMatchObject([{ votes: [{ ballot: later }] }]);
+  });
+
+  it('a node under repair gives no promise, even if the candidate sent no probe', () => {
+    const n1 = new LoneNode();
+    n1.node.disk.damage = { reason: 'a checksum is wrong', term: old, starts: 0 };
+    n1.node.restart();
+    n1.receive('probe');
+    n1.receive('prepare');
+    expect(n1.take('probeAnswer')).toMatchObject([{ willing: false }]);
+    expect(n1.take('promise')).toEqual([]);
+  });
+
+  it('with leases, a restarted node gives no promise for an election timeout', () => {
+    const n1 = new LoneNode({ lease: { driftTicks: 2 } });
+    n1.node.restart();
+    n1.tick(9);
+    n1.receive('prepare');
+    expect(n1.take('promise')).toEqual([]);
+    n1.tick(1);
+    n1.receive('prepare');
+    expect(n1.take('promise')).toHaveLength(1);
+  });
+
+  it('a candidate that promises a higher ballot gives up its own', () => {
+    const n1 = new LoneNode().campaign();
+    n1.receive('prepare');
+    n1.receive('promise', { from: 'n3' });
+    expect(n1.node.role).toBe('follower');
+  });
+
+  it.each(['prepare', 'accept', 'heartbeat'] as const)(
+    'a %s in the ballot of the receiver is ignored',
+    (type) => {
+      const n1 = new LoneNode().lead();
+      n1.receive(type, { ballot: own });
+      expect(n1.node.role).toBe('leader');
+      expect([...n1.take('promise'), ...n1.take('heartbeatAnswer')]).toEqual([]);
+    },
+  );
+});
+
+describe('votes', () => {
+  it('each vote keeps its own ballot through restarts', () => {
+    const n1 = new LoneNode();
+    n1.receive('accept', { ballot: oldest, entries: [1, 2, 3, 4, 5, 6].map((slot) => value(slot, oldest)) });
+    n1.receive('accept', { ballot: old, entries: [value(2, oldest), value(3, oldest)] });
+    n1.receive('accept', { entries: [value(4, oldest), value(6, oldest), value(8, old)] });
+    n1.node.restart();
+    expect(durableVotes(n1)).toEqual([
+      [1, oldest, oldest],
+      [2, oldest, old],
+      [3, oldest, old],
+      [4, oldest, later],
+      [5, oldest, oldest],
+      [6, oldest, later],
+      [8, old, later],
+    ]);
+  });
+
+  it('a repeated vote is acknowledged only when its new ballot is saved', () => {
+    const n1 = new LoneNode();
+    n1.receive('accept', { ballot: old, entries: [value(1, old)] });
+    n1.receive('heartbeat');
+    n1.take('accepted');
+    n1.node.autoSave = false;
+    n1.receive('accept', { entries: [value(1, old)] });
+    n1.receive('heartbeat');
+    expect(n1.take('accepted')).toEqual([]);
+    n1.node.saveOldest();
+    n1.receive('heartbeat');
+    expect(n1.take('heartbeatAnswer')).toMatchObject([
+      { accepted: 0, received: 0 },
+      { accepted: 0, received: 1 },
+      { accepted: 1, received: 1 },
+    ]);
+  });
+
+  it.each([1, 2, 3])('a crash after %i of three saves never gives an old value the new ballot', (saves) => {
+    const n1 = new LoneNode({ saveBytesMax: 1 });
+    const slots = [1, 2, 3];
+    n1.receive('accept', { ballot: oldest, entries: slots.map((slot) => value(slot, oldest)) });
+    n1.receive('prepare');
+    n1.take('promise');
+    n1.node.autoSave = false;
+    n1.receive('accept', { entries: slots.map((slot) => value(slot, old)) });
+    for (let save = 0; save < saves; save++) n1.node.saveOldest();
+    expect(n1.status.durableIndex).toBe(saves);
+    expect(durableVotes(n1)).toEqual(
+      slots.map((slot) => (slot <= saves ? [slot, old, later] : [slot, oldest, oldest])),
+    );
+  });
+
+  it('votes of two ballots in one turn are saved in order, and only the later ones are acknowledged', () => {
+    const n1 = new LoneNode();
+    n1.node.autoExecute = false;
+    n1.receive('accept', { ballot: old, entries: [value(2, old), value(3, old)] });
+    n1.node.autoExecute = true;
+    n1.receive('accept', { entries: [value(1, later), value(2, later)] });
+    expect(n1.take('accepted')).toMatchObject([{ ballot: later, ranges: [{ from: 1, through: 2 }] }]);
+    expect(n1.node.log).toEqual([`${later}:x`, `${later}:x`, `${old}:x`]);
+  });
+
+  it('an acknowledgement names exactly the slots with votes, however many gaps there are', () => {
+    const n1 = new LoneNode();
+    const slots = Array.from({ length: 70 }, (_, position) => 2 * position + 1);
+    n1.receive('accept', { entries: [...slots, slotsAheadMax + 1].map((slot) => value(slot, later)) });
+    const ranges = n1.take('accepted').flatMap((accepted) => accepted.ranges);
+    expect(ranges).toEqual(slots.map((slot) => ({ from: slot, through: slot })));
+  });
+});
+
+describe('decisions', () => {
+  it("a leader's decided index does not decide a vote of an earlier ballot", () => {
+    const n1 = new LoneNode();
+    n1.receive('accept', { ballot: old, entries: [value(1, old)] });
+    n1.receive('heartbeat', { decided: 1 });
+    expect(n1.status.commitIndex).toBe(0);
+  });
+
+  it('a learned value replaces a vote, and neither a late proposal nor a restart undoes that', () => {
+    const n1 = new LoneNode();
+    n1.node.autoApply = false;
+    n1.receive('accept', { entries: [value(1, later, 'lost')] });
+    n1.receive('learned', { entries: [value(1, old, 'decided')], decided: 1 });
+    n1.receive('accept', { entries: [value(1, later, 'lost')] });
+    n1.node.restart();
+    n1.node.apply();
+    expect(n1.node.commands).toEqual(['decided']);
+  });
+
+  it('learned values may overlap the known ones, but must leave no gap', () => {
+    const n1 = new LoneNode();
+    n1.receive('accept', { entries: [value(1, later), value(2, later)], decided: 1 });
+    n1.receive('learned', { entries: [value(3, latest)], decided: 3 });
+    expect(n1.status.commitIndex).toBe(1);
+    n1.receive('learned', { entries: [value(1, later), value(2, latest, 'y')], decided: 3 });
+    expect(n1.node.commands).toEqual(['x', 'y']);
+  });
+
+  it('a request for decisions gets the decided values: neither open votes, nor what this node once proposed', () => {
+    const n1 = new LoneNode().lead();
+    n1.propose('lost');
+    n1.receive('accept', { entries: [value(1, later), value(2, later)], decided: 1 });
+    n1.receive('learn');
+    expect(n1.take('learned')).toMatchObject([{ entries: [value(1, later)], decided: 1 }]);
+  });
+
+  it('a snapshot keeps the votes for later slots', () => {
+    const n1 = new LoneNode();
+    n1.receive('accept', { entries: [value(1, old), value(3, old)] });
+    n1.receiveSnapshot(2, old);
+    expect(n1.status.durableIndex).toBe(3);
+    expect(durableVotes(n1)).toEqual([[3, old, later]]);
+  });
+
+  it.each([1, 2])('a snapshot through slot %i is ignored once slot 2 is decided', (index) => {
+    const n1 = new LoneNode();
+    n1.node.autoApply = false;
+    n1.receive('accept', { entries: [value(1, later), value(2, later)], decided: 2 });
+    n1.receiveSnapshot(index, later);
+    expect(n1.status).toMatchObject({ commitIndex: 2, firstIndex: 1 });
+  });
+
+  it('a node halts if a decided membership does not fit its quorum rule', () => {
+    const n1 = new LoneNode({ quorums: { type: 'sizes', phase1: 2, phase2: 2 } });
+    n1.receive('accept', { entries: [stopSign(1, later, 'n1 n2 n3 n4')], decided: 1 });
+    expect(n1.node.events).toContainEqual(
+      expect.objectContaining({ type: 'dataLossFound', isMisconfigured: true }),
+    );
+  });
+});
+
+describe.each([
+  ['prepare', 'promise'],
+  ['learn', 'learned'],
+] as const)('a long answer to a %s', (request, answer) => {
+  function nodeThatAnswered(): LoneNode {
+    const n1 = new LoneNode();
+    n1.receive('accept', { entries: [value(1, later, 'x'.repeat(100_000)), value(2, later)], decided: 2 });
+    expect(valuesSent(n1)).toBe(2);
+    return n1;
+  }
+
+  function valuesSent(n1: LoneNode, from = 'n2', slot = 1): number {
+    n1.receive(request, { from, slot });
+    const [message] = n1.take(answer, from);
+    if (message?.type !== 'promise') return message?.entries.length ?? 0;
+    // Without `next`, an empty report would say that this node has no votes.
+    if (message.votes.length === 0) expect(message.next).toBe(slot);
+    return message.votes.length;
+  }
+
+  it('is repeated only after the time that it may need', () => {
+    const n1 = nodeThatAnswered();
+    expect(valuesSent(n1, 'n3')).toBe(2);
+    expect(valuesSent(n1, 'n2', 2)).toBe(1);
+    expect(valuesSent(n1)).toBe(0);
+    n1.tick(100);
+    expect(valuesSent(n1)).toBe(2);
+  });
+
+  it('is repeated at once after the connection broke', () => {
+    const n1 = nodeThatAnswered();
+    n1.node.step({ type: 'peerUnreachable', peer: 'n2' });
+    expect(valuesSent(n1)).toBe(2);
+  });
+});
+
+describe('malformed messages', () => {
+  it.each<[string, Entry[]]>([
+    ['a slot twice', [value(1, old), value(1, old)]],
+    ['a value without a ballot', [value(1, 0)]],
+    ['an unreadable membership', [{ ...value(1, old), kind: 'membership' }]],
+  ])('a message with %s has no effect', (_name, entries) => {
+    const n1 = new LoneNode().campaign();
+    n1.receive('promise', { votes: entries.map((entry) => ({ entry, ballot: old })) });
+    n1.receive('accept', { entries });
+    n1.receive('learned', { entries, decided: 1 });
+    expect(n1.status).toMatchObject({ role: 'candidate', lastIndex: 0 });
+  });
+
+  it('values are ignored if they contradict their message, or are meant for another node', () => {
+    const n1 = new LoneNode();
+    n1.receive('accept', { ballot: old, entries: [value(1, later)] });
+    n1.receive('learned', { entries: [value(1, old)], decided: 0 });
+    n1.receive('accept', { to: 'n3', entries: [value(1, later)] });
+    n1.receive('accept', { ballot: Number.MAX_SAFE_INTEGER, entries: [value(1, later)] });
+    expect(n1.status).toMatchObject({ term: 0, lastIndex: 0 });
+  });
+});
