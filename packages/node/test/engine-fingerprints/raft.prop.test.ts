@@ -1,7 +1,8 @@
 /** The properties of fingerprints, with random messages of Raft. */
+
+import { createRaftEngine, type RaftMessage, restoreRaftEngine } from '@synod/raft';
 import fc from 'fast-check';
-import { describeFingerprints } from '../../testing/test/fingerprint-properties.js';
-import { createRaftEngine, type RaftMessage, restoreRaftEngine } from '../src/index.js';
+import { describeFingerprints } from './fingerprint-properties.js';
 
 const small = fc.nat(3);
 const from = fc.constantFrom('n2', 'n3');
