@@ -73,7 +73,10 @@ export function rememberDropped(state: RaftState, entries: readonly Entry[]): vo
   for (const { index, term, kind, proposal } of entries) {
     if (proposal === undefined || index <= state.emittedIndex) continue;
     if (kind === 'membership') refuseDroppedChange(state, proposal, index);
-    else state.replaced.set(index, { term, proposal });
+    else {
+      refuseDroppedEarlier(state, index);
+      state.replaced.set(index, { term, proposal });
+    }
   }
 }
 
@@ -87,5 +90,20 @@ function refuseDroppedChange(state: RaftState, proposal: number, index: LogIndex
     code: 'OUTCOME_UNKNOWN',
     effect: 'unknown',
     reason: `another leader replaced the membership change at index ${index}, but may complete it with its own entry`,
+  });
+}
+
+/**
+ * Reports an unknown outcome for a proposal of an earlier leadership that was truncated at the same index, because only
+ * one proposal is remembered for each index. Another node may still commit it.
+ */
+function refuseDroppedEarlier(state: RaftState, index: LogIndex): void {
+  const earlier = state.replaced.get(index);
+  if (earlier === undefined) return;
+  state.outbox.refuse({
+    subject: { type: 'proposal', proposal: earlier.proposal },
+    code: 'OUTCOME_UNKNOWN',
+    effect: 'unknown',
+    reason: `the entry at index ${index} was replaced twice before this node learned which entry was committed there`,
   });
 }
