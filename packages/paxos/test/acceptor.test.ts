@@ -91,6 +91,40 @@ describe('promises', () => {
       expect([...n1.take('promise'), ...n1.take('heartbeatAnswer')]).toEqual([]);
     },
   );
+
+  it('with leases, a follower gives no promise even after its leader has raised the ballot or is forgotten', () => {
+    const n1 = new LoneNode({ lease: { driftTicks: 2 } });
+    n1.receive('heartbeat', { ballot: old });
+    n1.receive('prepare');
+    n1.node.step({ type: 'forgetLeader' });
+    n1.node.step({ type: 'campaign' });
+    n1.receive('prepare', { from: 'n3', ballot: latest });
+    expect(n1.status).toMatchObject({ role: 'follower', term: later, leader: 'n2' });
+  });
+
+  it('a node that has lost data neither promises nor votes', () => {
+    const n1 = new LoneNode();
+    n1.receive('heartbeat', { held: 1 });
+    n1.receive('accept', { entries: [value(1, later)] });
+    n1.receive('prepare', { ballot: latest });
+    expect(n1.status).toMatchObject({ term: later, lastIndex: 0, leader: undefined });
+  });
+
+  it('a promise reports decisions that are not applied yet as decisions', () => {
+    const n1 = new LoneNode();
+    n1.node.autoApply = false;
+    n1.receive('learned', { entries: [value(1, old)], decided: 1 });
+    n1.receive('prepare');
+    expect(n1.take('promise')).toMatchObject([{ decided: 1 }]);
+  });
+
+  it('a repeated request learns that a long report is in transit, but a new ballot gets its own report', () => {
+    const n1 = new LoneNode();
+    n1.receive('accept', { entries: [value(1, later, 'x'.repeat(100_000))] });
+    for (const ballot of [later, later, latest]) n1.receive('prepare', { ballot });
+    const reports = n1.take('promise').map(({ votes, next }) => ({ votes: votes.length, next }));
+    expect(reports).toEqual([{ votes: 1 }, { votes: 0, next: 1 }, { votes: 1 }]);
+  });
 });
 
 describe('votes', () => {
@@ -222,6 +256,34 @@ describe('decisions', () => {
       expect.objectContaining({ type: 'dataLossFound', isMisconfigured: true }),
     );
   });
+
+  it('a learned decision is saved even if the value already was, and is announced only then', () => {
+    const n1 = new LoneNode();
+    n1.receive('accept', { entries: [value(1, later)] });
+    n1.node.autoSave = false;
+    n1.receive('learned', { entries: [value(1, later)], decided: 1 });
+    n1.receive('learned', { decided: 0 });
+    expect(n1.take('learned')).toEqual([]);
+    n1.node.saveOldest();
+    expect(n1.take('learned')).toMatchObject([{ decided: 1 }]);
+  });
+
+  it('a repeated request for discarded slots starts no second transfer of the snapshot', () => {
+    const n1 = new LoneNode();
+    n1.receiveSnapshot(1, old);
+    n1.receive('learn');
+    n1.receive('learn');
+    n1.receive('prepare', { from: 'n3', slot: 2 });
+    expect(n1.take('installSnapshot')).toHaveLength(1);
+    expect(n1.take('installSnapshot', 'n3')).toEqual([]);
+  });
+
+  it('a node without a leader asks for the decisions that a probe shows, once per heartbeat interval', () => {
+    const n1 = new LoneNode();
+    n1.receive('probe', { decided: 1 });
+    n1.receive('probe', { decided: 1 });
+    expect(n1.take('learn')).toHaveLength(1);
+  });
 });
 
 describe.each([
@@ -239,8 +301,6 @@ describe.each([
     n1.receive(request, { from, slot });
     const [message] = n1.take(answer, from);
     if (message?.type !== 'promise') return message?.entries.length ?? 0;
-    // Without `next`, an empty report would say that this node has no votes.
-    if (message.votes.length === 0) expect(message.next).toBe(slot);
     return message.votes.length;
   }
 
@@ -280,5 +340,14 @@ describe('malformed messages', () => {
     n1.receive('accept', { to: 'n3', entries: [value(1, later)] });
     n1.receive('accept', { ballot: Number.MAX_SAFE_INTEGER, entries: [value(1, later)] });
     expect(n1.status).toMatchObject({ term: 0, lastIndex: 0 });
+  });
+
+  it('a value that is too long for the storage has no effect', () => {
+    const limits = { commandBytesMax: 100, messageBytesMax: 500, saveBytesMax: 500, pendingBytesMax: 500 };
+    const entry = value(1, old, 'x'.repeat(500));
+    const n1 = new LoneNode({ limits }).lead({ votes: [{ entry, ballot: old }] });
+    n1.receive('accept', { entries: [entry] });
+    n1.receive('learned', { entries: [entry], decided: 1 });
+    expect(n1.status).toMatchObject({ role: 'candidate', lastIndex: 0 });
   });
 });

@@ -1,5 +1,5 @@
 /** One Multi-Paxos node whose peers a test plays, for messages that a small cluster rarely or never sends. */
-import { type Entry, encodeUtf8, type LogIndex, type NodeId, type Term } from '@synod/core';
+import { type EngineStart, type Entry, encodeUtf8, type LogIndex, type NodeId, type Term } from '@synod/core';
 import { encodeMembership } from '@synod/core/engine-parts';
 import { membersOf, SteppedCluster, type SteppedNode } from '@synod/testing';
 import {
@@ -48,7 +48,7 @@ export class LoneNode {
   readonly node: SteppedNode<MultiPaxosMessage>;
   readonly #cluster: SteppedCluster<MultiPaxosMessage>;
 
-  constructor(limits: MultiPaxosLimits = {}) {
+  constructor(limits: MultiPaxosLimits & Pick<EngineStart, 'limits'> = {}) {
     this.#cluster = new SteppedCluster({
       create: (start) => createMultiPaxosEngine({ ...limits, ...start }),
       codec: multiPaxosMessageCodec,

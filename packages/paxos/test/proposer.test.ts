@@ -132,6 +132,26 @@ describe('a candidate', () => {
     expect(n1.node.role).toBe('candidate');
     expect(n1.take('prepare', 'n4')).toMatchObject([{ ballot: own, slot: 2 }]);
   });
+
+  it('does not take the receipt of an earlier save for that of its ballot', () => {
+    const n1 = new LoneNode({ quorums: { type: 'sizes', phase1: 1, phase2: 3 } });
+    n1.node.autoSave = false;
+    n1.receive('heartbeat');
+    n1.receive('nominate', { transfer: true });
+    n1.node.saveOldest();
+    expect(n1.node.role).toBe('candidate');
+    n1.node.saveOldest();
+    expect(n1.node.role).toBe('leader');
+  });
+
+  it('adopts all votes after the decided slots, also its own vote after a gap', () => {
+    const n1 = new LoneNode();
+    n1.node.autoApply = false;
+    n1.receive('accept', { ballot: old, entries: [value(1, old), value(4, old)], decided: 1 });
+    n1.lead({ slot: 2, first: 2, decided: 1, votes: [voteIn(2)] });
+    n1.propose('new');
+    expect(n1.node.log).toEqual([`${old}:x`, `${old}:x`, `${own}:-`, `${old}:x`, `${own}:new`]);
+  });
 });
 
 describe('a leader', () => {
@@ -205,6 +225,16 @@ describe('a leader', () => {
     expect(n1.take('accept')).toMatchObject([{ entries: [{ index: 2 }] }]);
   });
 
+  it('sends an unreachable node no values, and repeats the unanswered ones when it answers again', () => {
+    const n1 = new LoneNode().lead();
+    n1.propose('x');
+    n1.node.step({ type: 'peerUnreachable', peer: 'n2' });
+    n1.propose('y');
+    expect(n1.take('accept')).toHaveLength(1);
+    n1.receive('heartbeatAnswer');
+    expect(n1.take('accept')).toMatchObject([{ entries: [{ index: 1 }, { index: 2 }] }]);
+  });
+
   it('limits the size and the number of unanswered messages', () => {
     const n1 = new LoneNode({ acceptBytesMax: 1, acceptsInFlightMax: 2 }).lead();
     n1.propose('a', 'b', 'c', 'd');
@@ -228,6 +258,51 @@ describe('a leader', () => {
     n1.change('n1 n2');
     expect(n1.node.reads.size).toBe(0);
     expect(n1.node.refused).toMatchObject([{ code: 'NOT_READY' }]);
+  });
+
+  it('steps down as soon as higher ballots leave it no phase-2 quorum', () => {
+    const n1 = new LoneNode({ quorums: { type: 'sizes', phase1: 3, phase2: 2 } });
+    n1.receive('heartbeat', { ballot: old });
+    n1.receive('nominate', { ballot: old, transfer: true });
+    for (const from of ['n2', 'n3']) n1.receive('promise', { from });
+    for (const from of ['n2', 'n9']) n1.receive('nack', { from });
+    expect(n1.node.role).toBe('leader');
+    n1.receive('nack', { from: 'n3' });
+    expect(n1.node.role).toBe('follower');
+  });
+
+  it('raises its ballot again for a further refusal, but only after a pause', () => {
+    const n1 = new LoneNode().lead();
+    n1.receive('nack', { from: 'n3' });
+    n1.tick(1);
+    const ballot = n1.node.term;
+    n1.receive('promise', { ballot });
+    n1.receive('nack', { from: 'n3', ballot: latest, refused: ballot });
+    n1.tick(6);
+    expect(n1.status).toMatchObject({ role: 'leader', term: ballot });
+    n1.receive('heartbeatAnswer', { ballot });
+    n1.tick(6);
+    expect(n1.node.term).toBeGreaterThan(latest);
+  });
+
+  it('repeats lost values although the window is full, and answers take longer than a heartbeat interval', () => {
+    const n1 = new LoneNode({ acceptsInFlightMax: 1 }).lead();
+    n1.receive('heartbeatAnswer');
+    n1.propose('x');
+    n1.take('accept');
+    n1.tick(6);
+    n1.receive('heartbeatAnswer', { round: 2, followsValues: true });
+    expect(n1.take('accept')).toMatchObject([{ entries: [{ index: 1 }] }]);
+  });
+
+  it('repeats all decisions that an acceptor had reported, but has forgotten in a restart', () => {
+    const n1 = new LoneNode({ acceptBytesMax: 1, acceptsInFlightMax: 1 });
+    n1.receive('learned', { entries: [value(1, old), value(2, old)], decided: 2 });
+    n1.lead({ slot: 3, first: 3, decided: 2 });
+    n1.take('accept');
+    n1.receive('heartbeatAnswer');
+    n1.receive('accepted', { decided: 1, ranges: firstSlot });
+    expect(n1.take('accept')).toMatchObject([{ entries: [{ index: 1 }] }, { entries: [{ index: 2 }] }]);
   });
 });
 
@@ -264,6 +339,8 @@ describe('a membership change', () => {
 
   it('stays pending on a removed leader that steps down, until a new voter confirms it', () => {
     const n1 = new LoneNode().lead();
+    // This confirms only the founding membership.
+    n1.receive('learned', { from: 'n3' });
     n1.change('n3');
     n1.receive('accepted', { ranges: firstSlot });
     n1.tick(10);
@@ -283,5 +360,23 @@ describe('a membership change', () => {
     voter.receive('accepted', { ranges: firstSlot });
     voter.tick(10);
     expect(voter.status).toMatchObject({ role: 'follower', isMembershipPending: false });
+  });
+
+  it('makes the leader adopt the votes in a late promise, which only the new quorum needs', () => {
+    const n1 = new LoneNode().lead();
+    n1.change('n1 n3');
+    n1.receive('promise', { from: 'n3', votes: [voteIn(2)] });
+    n1.receive('accepted', { ranges: firstSlot });
+    n1.propose('new');
+    expect(n1.node.log.slice(1)).toEqual([`${old}:x`, `${own}:new`]);
+  });
+
+  it('lets the leader confirm no read before the new voters have promised', () => {
+    const n1 = new LoneNode().lead();
+    n1.change('n1 n4');
+    n1.receive('accepted', { ranges: firstSlot });
+    n1.receive('readRequest', { from: 'n4' });
+    expect(n1.status.awaitsPromises).toBe(true);
+    expect(n1.take('readAnswer', 'n4')).toEqual([]);
   });
 });

@@ -19,4 +19,23 @@ describe('rolling upgrade: nodes of the first release and of this one in one clu
       expect(Buffer.from(writer.take()).toString('hex')).toBe(bytes);
     });
   }
+
+  it('skips the fields of a later release, whether they are bytes or numbers', () => {
+    const appendAccepted = [0x84, 1, 7];
+    // Read as fields, these bytes would set the session to 9.
+    const unknownBytes = [21, 2, 2, 9];
+    const unknownNumber = [22, 3];
+    const session = [2, 5];
+    const fields = [...unknownNumber, ...session, ...unknownBytes];
+    const reader = new ByteReader(Uint8Array.of(...appendAccepted, fields.length, ...fields));
+    expect(raftMessageCodec.decode(reader, 'n1', 'n2')).toEqual({
+      type: 'appendAccepted',
+      from: 'n1',
+      to: 'n2',
+      term: 1,
+      matchIndex: 7,
+      session: 5,
+    });
+    reader.end();
+  });
 });

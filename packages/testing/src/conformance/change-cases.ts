@@ -80,4 +80,16 @@ export const changeCases: EngineCases = {
       .peers.map(({ id }) => id);
     assert(peers.join() === 'n2', `the leader replicates only to n2, not to ${peers}`);
   },
+
+  'accepts a change after a command of the same turn, and checks the lag of every new voter': (engine) => {
+    const cluster = clusterWithLeader(engine, {}, { learners: ['n4'], spare: ['n5'] });
+    const leader = cluster.node('n1');
+    leader.autoExecute = false;
+    cluster.propose('n1', 'x');
+    cluster.change('n1', 'n1 n2 n3 n4 n5', 2);
+    leader.autoExecute = true;
+    cluster.change('n1', 'n1 n2 n3 n4 n5', 3, true);
+    cluster.tick(4);
+    assert(leader.answered(3) !== undefined, 'only the change with admitLagging adds a voter without a log');
+  },
 };

@@ -1,5 +1,6 @@
 /** Cases about slow disks and crashes: nothing counts before it is durable, and nothing durable is forgotten. */
-import { assert } from '../stepped/contract-check.js';
+import { isSynodError } from '@synod/core';
+import { assert, fail } from '../stepped/contract-check.js';
 import {
   assertCommands,
   clusterOf,
@@ -146,4 +147,84 @@ export const durabilityCases: EngineCases = {
     }
     assert(leader.role === 'leader', 'the durations of different saves do not add up to a stall');
   },
+
+  'keeps the entries after each of its snapshots, and ignores a snapshot that is reported late': (engine) => {
+    const cluster = clusterWithLeader(engine, { retainedEntries: 0 });
+    const leader = cluster.node('n1');
+    cluster.propose('n1', 'a');
+    cluster.deliverAll();
+    const first = leader.machine;
+    for (const command of ['b', 'c']) {
+      cluster.propose('n1', command);
+      cluster.snapshot('n1');
+      cluster.deliverAll();
+    }
+    assertCommands(cluster, ['a', 'b', 'c']);
+    leader.step({ type: 'snapshotSaved', meta: first });
+    assert(
+      leader.engine.status().snapshot.index > first.index,
+      'an older snapshot does not replace a newer one',
+    );
+  },
+
+  'remembers an early receipt until all earlier saves have theirs': (engine) => {
+    const cluster = clusterWithLeader(engine, { savesInFlightMax: 3 }, { ids: ['n1'] });
+    const node = cluster.node('n1');
+    node.autoSave = false;
+    for (const command of ['a', 'b', 'c']) cluster.propose('n1', command);
+    const last = node.unsaved[2];
+    assert(last !== undefined, 'an engine returns as many saves as savesInFlightMax allows');
+    node.disk.apply(last);
+    node.step({ type: 'saved', receipt: last.receipt });
+    node.saveOldest();
+    assertCommands(cluster, ['a']);
+    node.saveOldest();
+    assertCommands(cluster, ['a', 'b', 'c']);
+  },
+
+  'refuses to start from a hard state of another format, or without the snapshot of its log': (engine) => {
+    const cluster = clusterWithLeader(engine, { retainedEntries: 0 });
+    cluster.propose('n1', 'x');
+    cluster.deliverAll();
+    const { disk } = cluster.node('n2');
+    disk.hardState = disk.hardState?.map((byte, position) => (position === 0 ? byte + 100 : byte));
+    assertThrows(() => cluster.restart('n2'), 'a hard state with another first byte is refused');
+    cluster.snapshot('n3');
+    cluster.node('n3').disk.snapshot = undefined;
+    assertThrows(() => cluster.restart('n3'), 'a compacted log without its snapshot is refused');
+  },
+
+  'refuses reports of its host about entries that it has not returned': (engine) => {
+    const cluster = clusterWithLeader(engine);
+    const node = cluster.node('n1');
+    cluster.propose('n1', 'a');
+    cluster.deliverAll();
+    node.autoSave = false;
+    cluster.propose('n1', 'b');
+    cluster.deliverAll();
+    const { machine } = node;
+    const index = machine.index + 1;
+    assertThrows(
+      () => node.engine.step({ type: 'applied', through: index }),
+      'an unsaved entry is not applied',
+    );
+    for (const meta of [
+      { ...machine, index },
+      { ...machine, term: machine.term + 1 },
+    ])
+      assertThrows(
+        () => node.engine.step({ type: 'snapshotSaved', meta }),
+        'a snapshot ends at a returned entry',
+      );
+  },
 };
+
+function assertThrows(action: () => void, rule: string): void {
+  try {
+    action();
+  } catch (error) {
+    if (isSynodError(error) && error.code !== 'NOT_COMPLIANT') return;
+    throw error;
+  }
+  fail(rule);
+}

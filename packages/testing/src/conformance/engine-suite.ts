@@ -59,13 +59,13 @@ export function engineCases<Message extends EngineMessage>(
     ...progressCases,
     ...hostCases,
     ...membershipCases,
+    ...inputCases,
     ...changeCases,
     ...durabilityCases,
     ...replicationCases,
     ...readCases,
     ...transferCases,
     ...repairCases,
-    ...inputCases,
   };
   return Object.entries(cases).map(([name, run]) => ({ name, run: () => run(engine) }));
 }

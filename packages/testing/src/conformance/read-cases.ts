@@ -170,6 +170,34 @@ export const readCases: EngineCases = {
       assert(cluster.node(id).term === cluster.node('n1').term, `${id} starts no term while n1 has a lease`);
     }
   },
+
+  'counts the reads of followers towards pendingReadsMax, and refuses each once when it steps down': (
+    engine,
+  ) => {
+    const cluster = clusterWithLeader(engine, { pendingReadsMax: 1 }, { learners: ['n4', 'n5'] });
+    const leader = cluster.node('n1');
+    for (const id of ['n2', 'n3']) cluster.crash(id);
+    for (const id of ['n4', 'n5']) read(cluster, id, 1);
+    cluster.deliverAll();
+    assert(cluster.node('n5').refused.length === 1, 'a forwarded read beyond the limit is refused');
+    for (let ticks = 0; ticks < 40; ticks++) leader.step({ type: 'tick' });
+    cluster.deliverAll();
+    assert(cluster.node('n4').refused.length === 1, 'a leader that steps down refuses forwarded reads');
+    assert(leader.engine.status().pendingReads === 0, 'refused reads no longer count');
+  },
+
+  'keeps a later read when an earlier one expires': (engine) => {
+    for (const mode of ['index', 'quorum'] as const) {
+      const cluster = clusterWithLeader(engine);
+      cluster.cut('n2', '*');
+      for (const context of [1, 2, 3]) {
+        read(cluster, 'n2', context, mode);
+        cluster.tick();
+      }
+      cluster.tick(30);
+      assert(cluster.node('n2').refused.length === 3, `each unanswered read of mode ${mode} is refused`);
+    }
+  },
 };
 
 function read(cluster: Cluster, id: NodeId, context: number, mode: ReadMode = 'index'): void {

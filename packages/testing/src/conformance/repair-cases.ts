@@ -6,6 +6,7 @@ import {
   awaitLeader,
   type Cluster,
   clusterWithLeader,
+  deliverOnce,
   type Engine,
   type EngineCases,
 } from './engine-trial.js';
@@ -86,6 +87,18 @@ export const repairCases: EngineCases = {
     assert(cluster.network.length === 0, 'a node that has lost data does not campaign');
     cluster.tick(60);
     assert(cluster.leaders().length === 0, 'a node that has lost data does not vote');
+  },
+
+  'does not end its repair with an answer to a start that its disk has forgotten': (engine) => {
+    const cluster = clusterWithLeader(engine);
+    const node = cluster.node('n2');
+    node.step({ type: 'read', context: 1, mode: 'index' });
+    deliverOnce(cluster);
+    node.disk = new DiskModel();
+    node.disk.damage = { reason: 'a checksum is wrong', term: node.term, starts: 1 };
+    cluster.restart('n2');
+    cluster.tick(60);
+    assert(!node.events.some(({ type }) => type === 'logRepaired'), 'an old read barrier ends no repair');
   },
 };
 

@@ -111,4 +111,18 @@ export const replicationCases: EngineCases = {
     cluster.tick(10);
     assertCommands(cluster, ['c'], ['n3', 'n4']);
   },
+
+  'does not count the commands of its earlier leadership towards uncommittedBytesMax': (engine) => {
+    const cluster = clusterWithLeader(engine, { entryBytesMax: 1000, uncommittedBytesMax: 1500 });
+    cluster.isolate('n1');
+    cluster.propose('n1', 'x'.repeat(1000));
+    electUnnoticed(cluster, 'n2');
+    cluster.propose('n2', 'a');
+    cluster.heal();
+    cluster.tick(10);
+    cluster.step('n2', { type: 'transferLeadership', to: 'n1' });
+    cluster.deliverAll();
+    cluster.propose('n1', 'y'.repeat(1000));
+    assert(refusalCodes(cluster, 'n1') === 'SUPERSEDED', 'only the replaced command is refused');
+  },
 };

@@ -47,4 +47,27 @@ export const transferCases: EngineCases = {
     cluster.deliverAll();
     assertCommands(cluster, ['a', 'b'], ['n1', 'n3']);
   },
+
+  'chooses no voter that is silent, and no learner, as the target of a transfer': (engine) => {
+    const cluster = clusterWithLeader(engine, {}, { ids: ['n1', 'n2', 'n3', 'n4'] });
+    cluster.change('n1', 'n1 (n2) n3 n4', 1);
+    cluster.tick(4);
+    cluster.crash('n3');
+    cluster.tick(20);
+    cluster.step('n1', { type: 'transferLeadership' });
+    cluster.deliverAll();
+    assert(cluster.leaders().join() === 'n4', 'the voter that answers takes over');
+  },
+
+  'replicates the commands of the same turn before it transfers the leadership': (engine) => {
+    const cluster = clusterWithLeader(engine);
+    const leader = cluster.node('n1');
+    leader.autoExecute = false;
+    cluster.propose('n1', 'x');
+    leader.autoExecute = true;
+    leader.step({ type: 'transferLeadership', to: 'n2' });
+    cluster.deliverAll();
+    assert(cluster.leaders().join() === 'n2', 'the target takes over');
+    assertCommands(cluster, ['x']);
+  },
 };
