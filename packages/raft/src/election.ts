@@ -6,7 +6,6 @@
  */
 import type { LogIndex, NodeId, VoteResult } from '@synod/core';
 import {
-  backOffElections,
   diskStalls,
   explainRepair,
   isBoundByLease,
@@ -104,7 +103,6 @@ export function startElection(state: RaftState, reason: string, transfer: boolea
   state.term++;
   state.votedFor = state.id;
   state.hardStateChanged = true;
-  backOffElections(state);
   changeRole(state, 'candidate', reason);
   setLeader(state, undefined);
   requestVotes(state, false, reason, transfer);
@@ -241,7 +239,7 @@ export function receiveVote(state: RaftState, message: Vote): void {
     (state.role === 'pre-candidate' && message.preVote) || (state.role === 'candidate' && !message.preVote);
   const expectedTerm = message.preVote ? state.term + 1 : state.term;
   if (!awaited || (message.granted && message.term !== expectedTerm)) {
-    if (message.granted && !message.preVote) noteLateVote(state);
+    if (message.granted && !message.preVote) noteLateVote(state, state.term);
     ignore(state, message, `a ${state.role} in term ${state.term} is not waiting for this vote`);
     return;
   }

@@ -65,6 +65,9 @@ const stateChanges: Record<keyof RaftState, Change<RaftState>> = {
   backoffEndTick: (state) => {
     state.backoffEndTick++;
   },
+  backoffTerm: (state) => {
+    state.backoffTerm++;
+  },
   electionBackoff: (state) => {
     state.electionBackoff++;
   },

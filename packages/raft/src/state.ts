@@ -15,7 +15,6 @@ import {
   type Term,
 } from '@synod/core';
 import {
-  backOffElections,
   type EngineState,
   endTransfer,
   type FollowerReader,
@@ -216,7 +215,6 @@ export function adoptTerm(state: RaftState, term: Term, reason: string): void {
   state.term = term;
   state.votedFor = undefined;
   state.hardStateChanged = true;
-  backOffElections(state);
   becomeFollower(state, undefined, reason);
 }
 
@@ -270,7 +268,7 @@ function refuseUnfinishedChange(state: RaftState, reason: string): void {
 
 /** Sets the leader of the current term. Reads that were forwarded to another leader are refused. */
 export function setLeader(state: RaftState, leader: NodeId | undefined): void {
-  if (leader !== undefined) state.electionBackoff = 0;
+  if (leader !== undefined) state.electionBackoff = 1;
   if (state.leader === leader) return;
   state.leader = leader;
   report(state, { type: 'leaderChanged', leader, term: state.term });

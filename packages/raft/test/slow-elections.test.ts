@@ -14,7 +14,7 @@ it.each([1, 2, 3])('elects a leader soon after a partition that began with slow 
   cluster.tick(30);
   cluster.autoSave = true;
   for (const id of cluster.nodes.keys()) cluster.save(id);
-  cluster.tick(300);
+  cluster.tick(400);
   cluster.heal();
   cluster.tick(40);
   expect(cluster.leaders()).toHaveLength(1);

@@ -1,25 +1,28 @@
 /**
  * The timer after which a node campaigns. A candidate and its voters save one after the other, so on slow disks every
- * election can outlast the timeout. Once a node without a leader has seen a slow save or a late vote, its wait therefore
- * doubles with each further term. Split votes and lost messages alone do not lengthen it, and the detection of a dead
- * leader and the leases keep their times.
+ * election can outlast the timeout. A node without a leader therefore waits longer in proportion to its own slow saves,
+ * and doubles its wait when votes arrive too late. Split votes and lost messages do not lengthen the wait, and the
+ * detection of a dead leader and the leases keep their times.
  */
-import type { EngineState } from './engine-state.js';
+import type { Term } from '../ids.js';
+import { diskStalls, type EngineState } from './engine-state.js';
 import { priorityMax } from './options.js';
 
-/** An election needs two saves in a row, and each of them may have to wait for an earlier one. */
-const savesPerElection = 4;
+/** An election needs two saves in a row, and often one of them waits for an earlier save. */
+const usualSaves = 3;
+/** At worst, both do. */
+const savesMax = 4;
 
 /** Counts a tick of a node that is not the leader, and returns whether it is time to campaign. */
 export function tickElectionClock(state: EngineState): boolean {
-  const isSaveSlow = savesPerElection * state.stalledTicks >= state.settings.electionTicks;
-  if (isSaveSlow && state.leader === undefined) noteSlowElection(state);
-  if (state.ticks >= state.backoffEndTick) state.electionBackoff = 0;
+  const neededFactor = (usualSaves * state.stalledTicks) / state.settings.electionTicks;
+  if (neededFactor > 1 && state.leader === undefined) backOff(state, neededFactor);
+  // A stalled disk is an outage: it says nothing about the speed at which the disk will continue.
+  if (state.ticks >= state.backoffEndTick || diskStalls(state)) state.electionBackoff = 1;
   state.electionElapsed++;
-  if (state.electionElapsed < state.electionTimeout) return false;
-  // Pre-votes need no disk. If they time out, a longer wait would only delay the election after the partition.
-  if (state.role === 'pre-candidate') state.electionBackoff = 0;
-  return state.electionElapsed >= state.electionBackoff * state.electionTimeout;
+  // Pre-votes need no disk, so a longer wait for them would only delay the election after a partition.
+  const factor = state.role === 'pre-candidate' ? 1 : state.electionBackoff;
+  return state.electionElapsed >= factor * state.electionTimeout;
 }
 
 /** Resets the election timer, with a new random timeout (Raft §5.2). Nodes with a lower priority wait longer. */
@@ -31,22 +34,22 @@ export function resetElectionClock(state: EngineState): void {
 }
 
 /**
- * Must be called for a vote or promise whose campaign has ended. It shows that the timeout was too short only if this node
+ * Must be called for a vote or promise whose campaign has ended. It shows that the wait was too short only if this node
  * campaigns again: otherwise another candidate or a leader has ended the campaign.
+ *
+ * @param term - The current term of this node. The wait doubles once per term, however many votes are late.
  */
-export function noteLateVote(state: EngineState): void {
-  if (state.role === 'pre-candidate' || state.role === 'candidate') noteSlowElection(state);
+export function noteLateVote(state: EngineState, term: Term): void {
+  const isCampaigning = state.role === 'pre-candidate' || state.role === 'candidate';
+  if (!isCampaigning || term === state.backoffTerm) return;
+  state.backoffTerm = term;
+  backOff(state, 2 * state.electionBackoff);
 }
 
-/** Allows longer waits for as long as the slowest election takes. Then the disks must prove to be slow again. */
-function noteSlowElection(state: EngineState): void {
-  state.electionBackoff ||= 1;
-  state.backoffEndTick = state.ticks + savesPerElection * state.settings.saveTicksMax;
-}
-
-/** Must be called for each new term. Doubles the wait of slow elections, until it suffices for the slowest allowed saves. */
-export function backOffElections(state: EngineState): void {
+/** Lengthens the wait, up to what the slowest disks need. That lasts for one such wait, because disks can become fast again. */
+function backOff(state: EngineState, factor: number): void {
   const { electionTicks, saveTicksMax } = state.settings;
-  const backoffMax = Math.ceil((savesPerElection * saveTicksMax) / electionTicks);
-  state.electionBackoff = Math.min(2 * state.electionBackoff, backoffMax);
+  const factorMax = (savesMax * saveTicksMax) / electionTicks;
+  state.electionBackoff = Math.max(state.electionBackoff, Math.min(factor, factorMax));
+  state.backoffEndTick = state.ticks + factorMax * state.electionTimeout;
 }

@@ -47,10 +47,12 @@ export interface EngineState<Message extends EngineMessage = EngineMessage> {
   heartbeatElapsed: number;
   /** Current election timeout in ticks, drawn at each reset of the timer. */
   electionTimeout: number;
-  /** Factor on the election timeout; 0 unless elections have been slow since this node last knew a leader. */
+  /** Factor on the election timeout; 1 unless elections have been slow since this node last knew a leader. */
   electionBackoff: number;
   /** Value of `ticks` at which that factor is reset. */
   backoffEndTick: number;
+  /** The term in which a late vote last doubled that factor. */
+  backoffTerm: Term;
   /** Ticks since the engine was started, including missed ones. */
   ticks: number;
   /** Ticks since the last message from a leader of any term, capped at `electionTicks`. */
@@ -131,7 +133,8 @@ export function initialState<Message extends EngineMessage>(
     electionElapsed: 0,
     heartbeatElapsed: 0,
     electionTimeout: settings.electionTicks,
-    electionBackoff: 0,
+    electionBackoff: 1,
+    backoffTerm: 0,
     backoffEndTick: 0,
     ticks: 0,
     // Treat a restart as if a leader had just been heard from. Before the restart, this node may have answered a leader

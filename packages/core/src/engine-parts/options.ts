@@ -19,8 +19,8 @@ export interface LeaseBound {
 export interface SharedLimits {
   /**
    * Minimum election timeout in ticks. Each timeout is drawn at random between this value and twice this value (Raft
-   * §5.2, §9.3). While elections fail because of slow disks, the wait before each further one doubles. It ends at most
-   * four times `saveTicksMax` after the last slow save or late vote. At least three times `heartbeatTicks`. Default 10.
+   * §5.2, §9.3). While elections fail because of slow disks, the wait before each further one grows, by at most
+   * the factor 4 * `saveTicksMax` / `electionTicks`. At least three times `heartbeatTicks`. Default 10.
    */
   readonly electionTicks?: number | undefined;
   /**

@@ -60,7 +60,7 @@ function requestPromise(state: PaxosState, to: NodeId, promiser: Promiser, trans
 /** Handles a promise (phase 1b): adopts the reported decisions and votes, and requests the rest if there are more. */
 export function receivePromise(state: PaxosState, message: PromiseGiven): void {
   const { proposer } = state;
-  if (message.ballot !== proposer.ballot) noteLateVote(state);
+  if (message.ballot !== proposer.ballot) noteLateVote(state, state.promised);
   const promiser = proposer.promisers.get(message.from);
   if (message.ballot !== proposer.ballot || promiser === undefined || promiser.complete)
     return ignore(state, message, `this node is not waiting for a promise for ballot ${message.ballot}`);

@@ -9,13 +9,7 @@ import {
   type Term,
   votersOf,
 } from '@synod/core';
-import {
-  backOffElections,
-  endTransfer,
-  type FollowerReader,
-  refuseRead,
-  resetElectionClock,
-} from '@synod/core/engine-parts';
+import { endTransfer, type FollowerReader, refuseRead, resetElectionClock } from '@synod/core/engine-parts';
 import { invariant } from '@synod/core/toolkit';
 import { type QuorumRule, QuorumSystem } from '../quorum-system.js';
 import type { MultiPaxosMessage } from './messages.js';
@@ -117,7 +111,6 @@ export function adoptBallot(state: PaxosState, ballot: Term, reason: string): vo
   state.acknowledgements.clear();
   state.answerDue = false;
   recordBallot(state, ballot);
-  backOffElections(state);
 }
 
 /** Records a ballot seen in a message, so that this node's next ballot is higher. */
@@ -183,7 +176,7 @@ export function answerFollower(state: PaxosState, reader: FollowerReader, index:
 export function setLeader(state: PaxosState, leader: NodeId | undefined): void {
   if (leader !== undefined) {
     state.yielded = false;
-    state.electionBackoff = 0;
+    state.electionBackoff = 1;
   }
   if (state.leader === leader) return;
   state.leader = leader;

@@ -51,6 +51,16 @@ export const progressCases: EngineCases = {
       cluster.heal();
     }),
 
+  'elects a leader soon after all disks have hung for a long time': (engine) =>
+    assertFastElections(engine, (cluster) => {
+      cluster.autoSave = false;
+      cluster.propose('n1', 'a');
+      cluster.tick(38);
+      cluster.crash('n1');
+      cluster.tick(400);
+      repairDisks(cluster);
+    }),
+
   'elects a leader soon after a voter returns to a node whose elections keep failing': (engine) =>
     assertFastElections(engine, (cluster) => {
       failElections(cluster, Number.POSITIVE_INFINITY);
