@@ -73,7 +73,11 @@ export const progressCases: EngineCases = {
     const { cluster, offer } = clusterInTransfer(engine, {});
     writeAndCompact(cluster, 3);
     cluster.receive([offer]);
-    writeAndCompact(cluster, 3);
+    const acknowledgements = cluster.network.splice(0);
+    writeAndCompact(cluster, 1);
+    // Acknowledging the snapshot is not the end of catching up.
+    cluster.receive([...acknowledgements, ...heartbeatAnswers(cluster)]);
+    writeAndCompact(cluster, 2);
     cluster.heal();
     cluster.tick(30);
     const { machineIndex, disk } = cluster.node('n3');
@@ -87,9 +91,7 @@ export const progressCases: EngineCases = {
   'sends no second snapshot for an answer that was sent before the first one arrived': (engine) => {
     const { cluster, offer } = clusterInTransfer(engine, {});
     cluster.heal();
-    for (let ticks = 0; ticks < 4; ticks++) cluster.step('n1', { type: 'tick' });
-    cluster.receive(cluster.network.splice(0));
-    const olderAnswers = cluster.network.splice(0);
+    const olderAnswers = heartbeatAnswers(cluster);
     cluster.receive([offer, ...olderAnswers]);
     assert(
       cluster.network.every((message) => engine.codec.offeredSnapshot(message) === undefined),
@@ -198,6 +200,13 @@ function clusterInTransfer(
     }
   }
   assert(false, 'the leader offers a snapshot to a node that needs discarded entries');
+}
+
+/** Passes heartbeats of the leader to all nodes, and returns the answers without delivering them. */
+function heartbeatAnswers(cluster: Cluster): EngineMessage[] {
+  for (let ticks = 0; ticks < 4; ticks++) cluster.step('n1', { type: 'tick' });
+  cluster.receive(cluster.network.splice(0));
+  return cluster.network.splice(0);
 }
 
 /** In each round, commits a command of 1000 bytes and takes a snapshot on the leader. */

@@ -78,6 +78,7 @@ const focusedRuns: Readonly<Record<string, Partial<RunOptions>>> = {
     faults: ['triggered', 'echo', 'partition', 'isolate', 'transfer', 'delay', 'slowDisk'],
   },
   'transfer-never-ends': { nodes: 3, ticks: 600, faults: ['transfer', 'wipe', 'isolate', 'cut'] },
+  'lease-forgotten-by-voter': { ticks: 300, faults: ['crash', 'isolate', 'campaign', 'triggered'] },
   'lease-from-answer': { nodes: 3, ticks: 600, faults: ['clog', 'triggered', 'pause', 'cut', 'campaign'] },
 };
 
