@@ -9,7 +9,14 @@ import type {
   StateMachine,
 } from '@synod/core';
 import { createMembership, InvalidArgumentError } from '@synod/core';
-import { parseArray, parseInteger, parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
+import {
+  parseArray,
+  parseFunction,
+  parseInteger,
+  parseKnown,
+  parseNodeId,
+  parseObject,
+} from '@synod/core/toolkit';
 import type { PeerCalls } from './calls/peer-calls.js';
 import { type KnownMembers, type NodeUrls, parseAddress } from './contracts/addresses.js';
 import type { BackupHooks } from './contracts/backup-hooks.js';
@@ -174,8 +181,9 @@ const optionNames: readonly (keyof InternalNodeOptions<unknown>)[] = [
 /** Checks the options that do not depend on the storage, and fills in the defaults. */
 export function parseNodeOptions<Result>(options: InternalNodeOptions<Result>): TimedSettings {
   const settings = parseSettings(options, 'node', { others: optionNames });
-  const { id, join, addresses = {}, tuning } = options;
+  const { id, join, addresses = {}, tuning, wrapEngine } = options;
   parseNodeId(id, 'id');
+  if (wrapEngine !== undefined) parseFunction(wrapEngine, 'wrapEngine');
   for (const [node, urls] of Object.entries(parseObject(addresses, 'addresses'))) {
     const { peer } = parseKnown(urls, `addresses.${node}`, ['peer', 'client']);
     if (peer !== undefined) parseAddress(peer, `the address of ${node}`);

@@ -149,7 +149,7 @@ export interface WebSocketTransportOptions {
   readonly id: NodeId;
   /**
    * Address on which the transport listens, or a path on the application's HTTP server. Default: this node's address in
-   * `peers`, which must be a loopback address unless there is a `token` or `tls`.
+   * `peers`, which must be a loopback address unless there is a `token`, or `tls` that verifies clients.
    */
   readonly listen?: ListenOptions | SharedServerOptions | undefined;
   /**
@@ -308,9 +308,10 @@ function listenAtOwnAddress({ id, peers, token, tls }: WebSocketTransportOptions
     throw new InvalidArgumentError(
       `the address of ${id} is ${address}, but there is no tls: set tls, or set listen to where a proxy forwards the connections`,
     );
-  if (token === undefined && tls === undefined && !/^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname))
+  const needsCertificate = tls !== undefined && tls.mutual !== false && tls.insecureSkipVerify !== true;
+  if (token === undefined && !needsCertificate && !/^(localhost|127(\.\d+){3}|\[::1\])$/.test(hostname))
     throw new InvalidArgumentError(
-      `the address of ${id} is ${address}, where anyone could connect as a peer: set token or tls, or set listen to accept that`,
+      `the address of ${id} is ${address}, where anyone could connect as a peer: set token or tls that verifies clients, or set listen to accept that`,
     );
   return {
     host: hostname.replace(/^\[|\]$/g, ''),

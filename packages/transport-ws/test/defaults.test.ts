@@ -3,6 +3,7 @@ import { getEventListeners } from 'node:events';
 import { ManualClock } from '@synod/core/memory';
 import { reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
+import { createAuthority, issueCertificate } from '../src/certificates.js';
 import { createWebSocketTransport } from '../src/index.js';
 import {
   bytesOf,
@@ -40,6 +41,19 @@ it.each([
 ])('a node does not listen at %s by default', (address, remedy) => {
   expect(() => createWebSocketTransport({ id: 'a', peers: { a: address } })).toThrow(remedy);
 });
+
+it.each([{ mutual: false }, { insecureSkipVerify: true }, { mutual: true, insecureSkipVerify: true }])(
+  'TLS with %j needs a token to listen for other machines by default',
+  (lax) => {
+    const authority = createAuthority({ name: 'test', days: 1 });
+    const tls = { ...issueCertificate(authority, { dnsNames: ['a'], days: 1 }), ca: authority.cert };
+    const strict = { id: 'a', peers: { a: 'wss://192.0.2.1:7001' }, tls };
+    const options = { ...strict, tls: { ...tls, ...lax } };
+    expect(() => createWebSocketTransport(options)).toThrow('anyone could connect');
+    expect(() => createWebSocketTransport({ ...options, token: 'x'.repeat(16) })).not.toThrow();
+    expect(() => createWebSocketTransport(strict)).not.toThrow();
+  },
+);
 
 describe('waitForPeer', () => {
   it('says why the peer did not connect in time', async () => {

@@ -3,7 +3,7 @@
  * checks commands before it accepts them, because an accepted entry can no longer be refused.
  */
 
-import { parseInteger } from '../checks/arguments.js';
+import { parseInteger, parseObject } from '../checks/arguments.js';
 import { InvalidArgumentError } from '../errors.js';
 import { entryBytes } from './entry.js';
 
@@ -46,6 +46,7 @@ export function resolveSizes(
   limits: EngineLimits | undefined,
   batchName: string,
 ): EngineSizes {
+  if (limits !== undefined) parseObject(limits, 'limits');
   const { commandBytesMax, messageBytesMax, saveBytesMax, pendingBytesMax } = limits ?? unlimited;
   const sizes: EngineSizes = {
     entryBytesMax: parseInteger(given.entryBytesMax ?? commandBytesMax, 'entryBytesMax', 1, 1024 * mebibyte),

@@ -53,7 +53,8 @@ function ownAddress(
   { id, address, peers, join }: CommonNodeOptions,
   saved: KnownMembers | undefined,
 ): string | undefined {
-  const own = address ?? peers?.[id] ?? saved?.members.find((member) => member.id === id)?.address;
+  const listed = peers !== undefined && Object.hasOwn(peers, id) ? peers[id] : undefined;
+  const own = address ?? listed ?? saved?.members.find((member) => member.id === id)?.address;
   if (own === undefined && join !== undefined)
     throw new InvalidArgumentError(
       'address is missing: with join, set it to the address at which the other nodes reach this one, such as ws://10.0.0.4:7000',

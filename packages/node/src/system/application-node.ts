@@ -84,7 +84,7 @@ export async function prepareApplicationNode(
   product: Pick<SystemPlatformOptions, 'machineKind' | 'limits'>,
   signal?: AbortSignal,
 ): Promise<Omit<InternalNodeOptions<unknown>, 'machine'>> {
-  const { directory, join, onEvent } = options;
+  const { directory, cluster = defaultCluster, join, onEvent } = options;
   const id = parseNodeId(options.id, 'id');
   if (onEvent !== undefined) parseFunction(onEvent, 'onEvent');
   if (typeof directory !== 'string' || directory === '')
@@ -99,7 +99,7 @@ export async function prepareApplicationNode(
     directory,
     ...product,
     address,
-    cluster: options.cluster ?? defaultCluster,
+    cluster,
     listen,
     token: options.token,
     tls: options.tls,
@@ -124,10 +124,14 @@ export async function prepareApplicationNode(
 }
 
 function listenOf(
-  { id, listen }: ApplicationOptions,
+  { id, listen, tls }: ApplicationOptions,
   address = 'ws://127.0.0.1:0',
 ): SystemPlatformOptions['listen'] {
   const { host, port, ...path } = parseAddress(address, `the address of ${id}`);
+  if (listen === undefined && tls === undefined && address.startsWith('wss:'))
+    throw new InvalidArgumentError(
+      `the address of ${id} is ${address}, but there is no tls: set tls, or set listen to where a proxy forwards the connections`,
+    );
   if (listen === undefined) return { host, port, ...path };
   const given = { ...path, ...parseObject(listen, 'listen') };
   if (!('server' in given)) return given;

@@ -29,6 +29,10 @@ it.each<[object, string, RegExp]>([
   [{ peers: new Map(Object.entries(exposed)) }, 'INVALID_ARGUMENT', /a property for each node/],
   [{ peers: { ...exposed, n2: undefined } }, 'INVALID_ARGUMENT', /the address of n2 is undefined/],
   [{ peers: { n2: exposed.n1 } }, 'INVALID_ARGUMENT', /no address for n1/],
+  [{ id: 'constructor', peers: exposed }, 'INVALID_ARGUMENT', /no address for constructor/],
+  [{ peers: { n1: 'wss://127.0.0.1:0' }, tls: undefined }, 'INVALID_ARGUMENT', /set tls, or set listen/],
+  [{ address: 'wss://127.0.0.1:0', token: 'x'.repeat(16) }, 'INVALID_ARGUMENT', /set tls, or set listen/],
+  [{ cluster: null }, 'INVALID_ARGUMENT', /cluster is null/],
   [{ founders: ['n1'] }, 'INVALID_ARGUMENT', /"founders" in options is not known.*peers/],
   [{ machine: undefined }, 'INVALID_ARGUMENT', /machine is undefined/],
   [{ backupsKept: 3 }, 'INVALID_ARGUMENT', /no effect/],
@@ -56,6 +60,21 @@ it('takes undefined for the default', async () => {
   onTestFinished(() => node.close({ drain: undefined }));
   expect(node.cluster).toBe('synod');
   expect(await node.members.list({ timeoutMs: undefined })).toMatchObject([{ id: 'n1', role: 'voter' }]);
+});
+
+it('refuses a wrapEngine that is no function', async () => {
+  const wrong: object = { wrapEngine: false };
+  await expect(openSystemNode({ ...(await optionsOf('n1')), ...wrong })).rejects.toThrow(
+    'wrapEngine is false',
+  );
+});
+
+it('listens without TLS behind a proxy that ends it', async () => {
+  const listen = { host: '127.0.0.1', port: await reservePorts() };
+  const address = 'wss://localhost/synod';
+  const node = await openSystemNode({ ...(await optionsOf('n1')), address, listen });
+  onTestFinished(() => node.stop());
+  expect(await node.members.list()).toMatchObject([{ address }]);
 });
 
 it('refuses the directory of another cluster or machine, and releases it', async () => {
