@@ -351,3 +351,13 @@ describe('malformed messages', () => {
     expect(n1.status).toMatchObject({ role: 'candidate', lastIndex: 0 });
   });
 });
+
+describe('a quorum read', () => {
+  it('includes what the previous members decided, although the new voters have no votes yet', () => {
+    const n1 = new LoneNode();
+    n1.receive('accept', { entries: [value(1, later), stopSign(2, later, '(n1) n3')], decided: 2 });
+    n1.node.step({ type: 'read', context: 1, mode: 'quorum' });
+    n1.receive('votesAnswer', { from: 'n3', last: 0 });
+    expect(n1.node.reads.get(1)).toBe(2);
+  });
+});

@@ -88,6 +88,24 @@ export const progressCases: EngineCases = {
     assert(keptEntries(cluster) === 0, 'nothing is kept for a node that had caught up');
   },
 
+  'keeps the entries after the oldest of several snapshots in transit': (engine) => {
+    const cluster = clusterWithLeader(
+      engine,
+      { retainedEntries: 0 },
+      { ids: ['n1', 'n2', 'n3', 'n4', 'n5'] },
+    );
+    const lagging = ['n4', 'n5'];
+    for (const id of lagging) cluster.isolate(id);
+    for (const id of lagging) {
+      writeAndCompact(cluster, 1);
+      cluster.heal();
+      cluster.isolate(id === 'n4' ? 'n5' : 'n4');
+      interceptOffer(engine, cluster, id);
+    }
+    writeAndCompact(cluster, 1);
+    assert(keptEntries(cluster) === 2, 'both entries that n4 needs are kept');
+  },
+
   'sends no second snapshot for an answer that was sent before the first one arrived': (engine) => {
     const { cluster, offer } = clusterInTransfer(engine, {});
     cluster.heal();
@@ -188,15 +206,20 @@ function clusterInTransfer(
   cluster.isolate('n3');
   writeAndCompact(cluster, 1);
   cluster.heal();
+  return { cluster, offer: interceptOffer(engine, cluster, 'n3') };
+}
+
+/** Runs until the leader offers a snapshot to `id`. Then isolates that node, and returns the undelivered offer. */
+function interceptOffer(engine: Engine, cluster: Cluster, id: NodeId): EngineMessage {
   // Only the leader may send the snapshot.
-  cluster.cut('n2', 'n3');
+  for (const peer of cluster.nodes.keys()) if (peer !== 'n1') cluster.cut(peer, id);
   for (let steps = 0; steps < 1000; steps++) {
     const message = cluster.network.shift();
     if (message === undefined) cluster.step('n1', { type: 'tick' });
     else if (engine.codec.offeredSnapshot(message) === undefined) cluster.deliver(message);
     else {
-      cluster.isolate('n3');
-      return { cluster, offer: message };
+      cluster.isolate(id);
+      return message;
     }
   }
   assert(false, 'the leader offers a snapshot to a node that needs discarded entries');

@@ -157,6 +157,18 @@ export const readCases: EngineCases = {
     );
   },
 
+  'binds a voter anew with each heartbeat, also if that arrives just after a pause': (engine) => {
+    const cluster = clusterWithLeader(engine, { lease });
+    cluster.tick(30);
+    cluster.isolate('n1');
+    const voters = ['n2', 'n3'];
+    for (const id of voters) cluster.step(id, { type: 'tick', missed: 1000 });
+    for (const id of voters) cluster.step(id, { type: 'campaign' });
+    cluster.deliverAll();
+    assert(answersAlone(cluster, 'lease'), 'n1 still has its lease');
+    assert(cluster.node('n2').term === cluster.node('n1').term, 'no term starts while n1 has a lease');
+  },
+
   'elects no other leader during a lease, even if the voter has restarted': (engine) => {
     const cluster = clusterWithLeader(engine, { lease });
     cluster.isolate('n3');
