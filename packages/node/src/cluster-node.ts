@@ -140,7 +140,7 @@ export interface ClusterNode<Result> {
    * Replaces the state machine's state by a snapshot from the leader, even if the log would suffice. Use it on a node
    * whose state is damaged, such as a node whose hash differs from that of the other nodes. Until the snapshot arrives,
    * nothing more is applied here, so calls wait; the node still votes, stores entries and acknowledges them. The call
-   * has no effect on a leader: transfer the leadership first. The request ends when this node becomes leader or is closed.
+   * has no effect with Multi-Paxos, or on a leader: transfer the leadership first. The request ends when this node becomes leader or is closed.
    */
   requestSnapshot(): void;
 
