@@ -287,6 +287,10 @@ export class SafetyLedger {
     const { index } = entry;
     const isBySlot = this.#engine.voteBallot !== undefined;
     if (this.#decides(this.memberships.at(isBySlot ? index - 1 : index), holds)) return;
+    // Once a joint membership is committed, the leader uses the new voters alone, even before that entry is part of a
+    // save. Every later leader needs a majority of them too (Raft §6).
+    const before = this.memberships.at(index - 1);
+    if (before.outgoingVoters.length > 0 && this.#decides({ ...before, outgoingVoters: [] }, holds)) return;
     for (const log of isBySlot ? [] : this.#logs.values()) {
       if (log.memberships.after(entry.index).some((membership) => this.#decides(membership, holds))) return;
     }
