@@ -59,8 +59,8 @@ export interface SharedLimits {
   readonly retainedEntries?: number | undefined;
   /**
    * Maximum bytes of the entries that stay in the log after a snapshot covers them: those of `retainedEntries`, and those
-   * that a follower needs after the snapshot that it was sent. It must hold the writes during one such transfer. Default
-   * 32 MiB.
+   * that a follower needs after the snapshot that it was sent. It must hold the writes during one such transfer and one
+   * interval between snapshots. Default 32 MiB.
    */
   readonly retainedBytes?: number | undefined;
   /**
