@@ -288,4 +288,13 @@ const reads: readonly PlantedBug[] = [
 ];
 
 /** All planted bugs for Multi-Paxos. */
-export const paxosBugs: readonly PlantedBug[] = [...promises, ...votes, ...phase1, ...decisions, ...reads];
+export const paxosBugs: readonly PlantedBug[] = [
+  ...promises,
+  ...votes,
+  ...phase1,
+  ...decisions,
+  ...reads,
+].map((bug) =>
+  // The default runs take more than a minute to find this bug.
+  bug.name === 'stale-accept' ? { ...bug, options: { ...bug.options, nodes: 3, ticks: 300 } } : bug,
+);
