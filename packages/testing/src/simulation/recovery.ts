@@ -69,7 +69,7 @@ function checkProgress(
   faulty: readonly FaultyNode[],
   load: SteadyLoad,
 ): void {
-  const { queue, script, links, ledger, conditions, coverage } = cluster;
+  const { queue, script, links, ledger, conditions } = cluster;
   const { syncUs = 0, lossChance = 0 } = script.recovery ?? {};
   const runUnderLoad = (ticksMax: number, reached = () => false) => {
     for (let ticks = 0; ticks < ticksMax && !reached(); ticks++) {
@@ -80,16 +80,11 @@ function checkProgress(
     return reached();
   };
   checkElected(runUnderLoad(leaderTicksMax, () => hasLeader(cluster)));
-  const termBefore = cluster.nodeAt('leader')?.term;
-  const campaignsBefore = coverage.count('removed node campaigned');
   runUnderLoad(loadTicks);
   const endLoss = links.rate('loss', lossChance);
   runUnderLoad(lossTicks);
   endLoss();
   runUnderLoad(loadTicks);
-  const hasCampaigned = coverage.count('removed node campaigned') > campaignsBefore;
-  if (hasCampaigned && cluster.nodeAt('leader')?.term === termBefore)
-    coverage.reach('removed node caused no election');
 
   const sinceUs = queue.nowUs;
   const committed = ledger.highestCommitted;

@@ -73,9 +73,6 @@ export class ReportedState {
         return;
       case 'membershipChanged':
         return this.#setMembership(event.membership, event.index);
-      case 'campaignStarted':
-        if (!this.#ledger.memberships.isMember(this.#id)) this.#coverage.reach('removed node campaigned');
-        return;
       default:
         return;
     }

@@ -48,6 +48,9 @@ export interface NodeWorld extends MachineWorld, LinkWorld {
   readonly options: RunOptions<EngineMessage>;
 }
 
+/** Number of ticks for which a leader must stay after a campaign to count as undisturbed. */
+const undisturbedTicks = 100;
+
 /** A node of the simulated cluster. */
 export class SimulatedNode {
   readonly id: NodeId;
@@ -344,6 +347,7 @@ export class SimulatedNode {
       if (event.type === 'snapshotWanted') this.#world.queue.after(1, () => this.takeSnapshot());
       if (event.type === 'readConfirmed' && event.index > this.applied.index)
         this.#world.coverage.reach('read waited for entries to be applied');
+      if (event.type === 'campaignStarted') this.#watchCampaign();
       this.#reported.apply(event);
     }
     // Wait for the remaining effects, because an event may refer to entries that are only in the next write.
@@ -358,6 +362,19 @@ export class SimulatedNode {
     this.applied.answer(effects.reads);
     for (const refusal of effects.refused) this.applied.refuse(refusal);
     this.#planApply();
+  }
+
+  /** Counts the campaigns of removed nodes, and those that a leader survives. */
+  #watchCampaign(): void {
+    const { ledger, coverage, nodes, queue, conditions } = this.#world;
+    if (ledger.memberships.isMember(this.id)) return;
+    coverage.reach('removed node campaigned');
+    const leader = nodes.find(({ isLeader }) => isLeader);
+    if (leader === undefined) return;
+    const { term } = leader;
+    queue.after(undisturbedTicks * conditions.tickUs, () => {
+      if (leader.isLeader && leader.term === term) coverage.reach('removed node caused no election');
+    });
   }
 
   #send(message: EngineMessage): void {
