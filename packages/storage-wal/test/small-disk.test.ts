@@ -37,6 +37,8 @@ describe('a disk of 12 MiB (needs root on Linux)', () => {
     await storage.save(writeOf([entryOf(1)], { hardState: Uint8Array.of(1) }));
     const file = await fill(folder);
     let last = 1;
+    // Preallocation and the reserve have room for these saves, however long a busy machine takes for them.
+    while (last < 12) await storage.save(writeOf([entryOf(++last, 1, 300_000)]));
     let held: Promise<void> | undefined;
     while (held === undefined) {
       const save = storage.save(writeOf([entryOf(++last, 1, 300_000)]));
@@ -46,8 +48,6 @@ describe('a disk of 12 MiB (needs root on Linux)', () => {
       const waited = new Promise<'waits'>((resolve) => setTimeout(resolve, 300, 'waits'));
       if ((await Promise.race([save, waited])) === 'waits') held = save;
     }
-    // Preallocation and the reserve use part of the disk.
-    expect(last).toBeGreaterThan(12);
     expect(storage.space.isFull).toBe(true);
     await rm(file);
     await storage.space.retry();
