@@ -89,12 +89,14 @@ const bugs: readonly PlantedBug[] = [
   }),
   inNode(
     'snapshot-failure-unreported',
-    'does not tell the sender that there was no disk space for its snapshot',
+    'does not tell the sender that there was no disk space for its snapshot, and the sender retries forever',
     {
       file: 'node/snapshots/snapshot-receiver.ts',
       from: "this.#emitEnd(incoming.peer, cause.message);\n    this.#sendReceipt(incoming.peer, incoming.transfer, 0, 'refused');",
       to: 'this.#emitEnd(incoming.peer, cause.message);',
     },
+    // With its limit of retries, the sender would only be delayed.
+    { file: 'node/snapshots/snapshot-sender.ts', from: 'transfer.retries > retriesMax', to: 'false' },
     {
       file: 'node/snapshots/snapshot-sender.ts',
       from: 'transfer.retries > 0 && offset < transfer.acknowledged',
@@ -259,7 +261,7 @@ export const runtimeBugs = withFaults(bugs, 5, {
   'damaged-node-keeps-term': ['lostData'],
   'rotten-snapshot-kept': ['rot'],
   'clock-not-passed': ['pause'],
-  'snapshot-failure-unreported': ['kill', 'isolate'],
+  'snapshot-failure-unreported': ['kill', 'isolate', 'fullDisk', 'pause', 'cut', 'snapshot'],
   'other-members-accepted': wrongStarts,
   'other-disk-accepted': wrongStarts,
   'other-engine-accepted': wrongStarts,
