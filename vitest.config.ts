@@ -46,6 +46,8 @@ const countingTimers = [
   'packages/etcd-server/test/jobs.test.ts',
   'packages/etcd-server/test/runs.test.ts',
 ];
+/** Needs a process of its own too, because an example may leave a socket open. */
+const docstringExamples = 'docs/test/docstring-examples.test.ts';
 
 /** Set by `npm test -- --long`: runs the process tests with both engines, and those that take minutes. */
 const isLong = process.env.SYNOD_LONG !== undefined;
@@ -180,7 +182,12 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: 'unit-isolated', ...inProcess, isolate: true, include: countingTimers },
+        test: {
+          name: 'unit-isolated',
+          ...inProcess,
+          isolate: true,
+          include: [...countingTimers, docstringExamples],
+        },
       },
       {
         // Long simulations run on the built packages, because vitest makes every call between source files slower.
@@ -203,7 +210,7 @@ export default defineConfig({
           name: 'processes',
           ...processes,
           include: isEssential ? essentials : wholePrograms,
-          exclude: [...never, ...smoke, ...simulations, ...notNow, attacks],
+          exclude: [...never, ...smoke, ...simulations, ...notNow, attacks, docstringExamples],
         },
       },
       {

@@ -137,10 +137,15 @@ const samplesPerUpdate = 16;
  *
  * @example
  * ```ts
- * const hedging = new Hedging({ budget: new RetryBudget() });
- * const waitMs = hedging.waitMs; // no answer after that long?
- * if (waitMs !== undefined && hedging.tryHedge(nowMs)) sendAgain({ excluded: [first.endpoint.id] });
- * hedging.answered(latencyMs);
+ * declare const firstAnswer: Promise<unknown>;
+ * declare function sendToAnotherServer(): void;
+ *
+ * const hedging = new Hedging({ budget: new RetryBudget() }); // one for all requests
+ * const startMs = performance.now();
+ * const hedge = () => hedging.tryHedge(performance.now()) && sendToAnotherServer();
+ * const timer = hedging.waitMs === undefined ? undefined : setTimeout(hedge, hedging.waitMs);
+ * await firstAnswer.finally(() => clearTimeout(timer));
+ * hedging.answered(performance.now() - startMs);
  * ```
  */
 export class Hedging {

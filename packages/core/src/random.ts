@@ -13,7 +13,7 @@ import { InvalidArgumentError } from './errors.js';
  * @example
  * ```ts
  * const random = new Random(42);
- * random.integer(10, 20); // 10 to 19, always the same for seed 42
+ * random.integer(10, 20); // from 10 to 19, always the same for seed 42
  * const network = random.fork('network'); // independent: using it does not affect `random`
  * ```
  */

@@ -107,7 +107,7 @@ export interface FrameExpectation {
  * ```ts
  * const frame = sealFrame(Uint8Array.of(1, 2, 3));
  * const opened = openFrame(frame, 0, { frameBytesMax: 1024 });
- * if (opened.type === 'whole') console.log(opened.payload, opened.end); // Uint8Array [1, 2, 3], 19
+ * if (opened.type === 'whole') console.log(opened.payload, opened.end); // prints: Uint8Array(3) [ 1, 2, 3 ] 19
  * ```
  */
 export function sealFrame(payload: Uint8Array | readonly Uint8Array[], salt = 0): Bytes {

@@ -70,7 +70,10 @@ export function writeHardState(
  *
  * @example
  * ```ts
- * const { term, votedFor } = decodeHardState(recovered.hardState);
+ * const engine = createRaftEngine({ id: 'n1', members: ['n1'] });
+ * engine.step({ type: 'campaign' });
+ * const bytes = engine.takeEffects()?.save?.hardState;
+ * if (bytes !== undefined) console.log(decodeHardState(bytes).votedFor); // prints: n1
  * ```
  */
 export function decodeHardState(bytes: Uint8Array): HardState {

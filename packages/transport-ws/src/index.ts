@@ -4,18 +4,22 @@
  * any payload is sent. Everything sent in one turn of the event loop leaves in one checksummed frame. Queues are
  * bounded. Dead connections are detected and reopened.
  *
- * @example One of two nodes.
+ * @example Two nodes, which are usually in different processes.
  * ```ts
  * import { createWebSocketTransport, typedCalls } from '@synod/transport-ws';
  *
- * const peers = { n1: 'ws://127.0.0.1:7001', n2: 'ws://127.0.0.1:7002' };
- * const transport = createWebSocketTransport({ id: 'n1', peers });
- * const call = typedCalls(transport, { greet: (name: string) => `Hello, ${name}` });
- * await transport.start({ onMessage: (from, payload) => console.log(from, payload) });
- * await transport.waitForPeer('n2');
- * transport.send('n2', Uint8Array.of(1, 2, 3)); // false when it was dropped
+ * const peers = { n1: 'ws://127.0.0.1:7401', n2: 'ws://127.0.0.1:7402' };
+ * const n1 = createWebSocketTransport({ id: 'n1', peers });
+ * const n2 = createWebSocketTransport({ id: 'n2', peers });
+ * const methods = { greet: (name: string) => `Hello, ${name}` };
+ * const call = typedCalls(n1, methods);
+ * typedCalls(n2, methods);
+ * await n1.start();
+ * await n2.start({ onMessage: (from, payload) => console.log(from, 'sent', ...payload) });
+ * await n1.waitForPeer('n2');
+ * n1.send('n2', Uint8Array.of(1, 2, 3)); // prints: n1 sent 1 2 3
  * await call('n2', 'greet', 'Ada'); // 'Hello, Ada'
- * await transport.close({ drainMs: 1000 });
+ * await Promise.all([n1.close(), n2.close()]);
  * ```
  *
  * @mergeModuleWith <project>

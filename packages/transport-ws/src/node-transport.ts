@@ -17,9 +17,10 @@ import { SocketTransport } from './websocket-transport.js';
  *
  * @example
  * ```ts
- * const peers = { n1: 'ws://127.0.0.1:7001', n2: 'ws://127.0.0.1:7002' };
+ * const peers = { n1: 'ws://127.0.0.1:7401', n2: 'ws://127.0.0.1:7402' };
  * const transport = createWebSocketTransport({ id: 'n1', peers });
  * await transport.start({ onMessage: (from, payload) => console.log(from, payload) });
+ * await transport.close();
  * ```
  */
 export function createWebSocketTransport(options: WebSocketTransportOptions): WebSocketTransport {

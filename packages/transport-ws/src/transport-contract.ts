@@ -97,8 +97,12 @@ export interface WebSocketTransport extends Transport {
    *
    * @example
    * ```ts
+   * import type { WebSocketTransport } from '@synod/transport-ws';
+   *
+   * declare const a: WebSocketTransport, b: WebSocketTransport;
+   *
    * b.handle('add', ({ payload }) => Uint8Array.of((payload[0] ?? 0) + (payload[1] ?? 0)));
-   * await a.call('b', 'add', Uint8Array.of(2, 3), { timeoutMs: 500 }); // Uint8Array [5]
+   * await a.call('b', 'add', Uint8Array.of(2, 3), { timeoutMs: 500 }); // Uint8Array.of(5)
    * ```
    */
   call(
@@ -131,6 +135,10 @@ export interface WebSocketTransport extends Transport {
    *
    * @example
    * ```ts
+   * import type { WebSocketTransport } from '@synod/transport-ws';
+   *
+   * declare const transport: WebSocketTransport, payload: Uint8Array;
+   *
    * while (!transport.send('n2', payload)) if (!(await transport.ready('n2'))) break;
    * ```
    */

@@ -48,6 +48,7 @@ export interface BalancedFetch {
  * @throws InvalidArgumentError when an option is not valid, or an address is not valid or is given twice.
  * @example
  * ```ts
+ * // Needs a server at one of these addresses.
  * const get = balancedFetch(['http://10.0.0.1:8080', 'http://10.0.0.2:8080']);
  * const response = await get('/users/17');
  * ```

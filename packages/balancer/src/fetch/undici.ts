@@ -37,8 +37,12 @@ export interface BalanceInterceptor extends Dispatcher.DispatcherComposeIntercep
  * @throws InvalidArgumentError when an address is not valid or is given twice.
  * @example
  * ```ts
+ * import { Agent, request } from 'undici';
+ *
+ * // Needs a server at each of these addresses.
  * const dispatcher = new Agent().compose(balance(['http://10.0.0.1:8080', 'http://10.0.0.2:8080']));
  * const { body } = await request('http://service/users/17', { dispatcher });
+ * console.log(await body.text());
  * ```
  */
 export function balance(

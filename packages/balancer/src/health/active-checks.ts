@@ -43,11 +43,16 @@ interface Checked {
  *
  * @example
  * ```ts
+ * declare const health: EndpointHealth;
+ * declare function isAnswering(id: string): Promise<boolean>;
+ *
  * const checks = new ActiveChecks();
- * checks.update(['n1', 'n2'], nowMs);
- * for (const id of checks.due(nowMs)) ask(id); // and later:
- * const verdict = checks.answered('n1', false, nowMs);
- * if (verdict !== undefined) health.mark('n1', verdict === 'healthy', nowMs);
+ * checks.update(['n1', 'n2'], performance.now());
+ * async function check(id: string) {
+ *   const verdict = checks.answered(id, await isAnswering(id), performance.now());
+ *   if (verdict !== undefined) health.mark(id, verdict === 'healthy', performance.now());
+ * }
+ * setInterval(() => checks.due(performance.now()).forEach(check), 100);
  * ```
  */
 export class ActiveChecks {

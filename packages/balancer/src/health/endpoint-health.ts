@@ -60,7 +60,7 @@ export interface EndpointHealthStatus {
  * @example
  * ```ts
  * const health = new EndpointHealth({ slowStart: { windowMs: 10_000 } });
- * const balancer = new Balancer({ endpoints, health });
+ * const balancer = new Balancer({ endpoints: [{ id: 'n1' }, { id: 'n2' }], health });
  * // balancer.done(pick, { result: 'failure', nowMs }) five times in a row ejects that endpoint
  * ```
  */

@@ -21,8 +21,8 @@ import { type PhiEvent, type PhiPeerStatus, WatchedPeer } from './watched-peer.j
  * ```ts
  * const detector = new PhiAccrualDetector({ firstEstimateMs: 100 });
  * for (let now = 0; now <= 3000; now += 100) detector.heartbeat('n1', now);
- * detector.phi('n1', 3100); // near 0
- * detector.verdicts(4000); // [{ type: 'suspected', peer: 'n1', reason: 'no heartbeat for 1000 ms, ...' }]
+ * detector.phi('n1', 3100) < 1; // true
+ * detector.verdicts(4000).map(({ peer, type }) => `${peer} is ${type}`); // ['n1 is suspected']
  * ```
  */
 export class PhiAccrualDetector {

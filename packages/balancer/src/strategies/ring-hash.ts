@@ -33,8 +33,8 @@ const ranks = 2 ** 20;
  * @example
  * ```ts
  * const strategy = new RingHash({ loadFactor: 1.25 });
- * const balancer = new Balancer({ endpoints, strategy });
- * balancer.pick({ nowMs, key: 'user 17' });
+ * const balancer = new Balancer({ endpoints: [{ id: 'n1' }, { id: 'n2' }], strategy });
+ * balancer.pick({ nowMs: performance.now(), key: 'user 17' });
  * ```
  */
 export class RingHash extends Hashing {

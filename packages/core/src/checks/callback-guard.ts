@@ -20,8 +20,9 @@ export interface CallbackFailure {
  *
  * @example
  * ```ts
- * const guard = new CallbackGuard(({ callback, reason }) => log(`${callback} failed: ${reason}`));
- * guard.run('onPeerUp', () => handler.onPeerUp(peer)); // undefined when it failed
+ * const guard = new CallbackGuard(({ callback }) => console.log(callback, 'failed')); // prints: parse failed
+ * guard.run('parse', () => JSON.parse('7')); // 7
+ * guard.run('parse', () => JSON.parse('{')); // undefined
  * ```
  */
 export class CallbackGuard {

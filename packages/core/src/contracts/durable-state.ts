@@ -12,9 +12,15 @@ import type { DurableWrite, LogIdentity, RecoveredState, SnapshotMeta } from './
  *
  * @example
  * ```ts
+ * import { createRaftEngine } from '@synod/raft';
+ *
  * const state = new DurableState();
- * for (const write of writesOnDisk) state.apply(write);
- * const engine = createRaftEngine({ id, members, recovered: state.recover() });
+ * const engine = createRaftEngine({ id: 'n1', members: ['n1'] });
+ * engine.step({ type: 'campaign' });
+ * const save = engine.takeEffects()?.save;
+ * if (save !== undefined) state.apply(save);
+ * const restarted = createRaftEngine({ id: 'n1', members: ['n1'], recovered: state.recover() });
+ * restarted.status().term; // 1
  * ```
  */
 export class DurableState {

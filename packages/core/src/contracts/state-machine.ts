@@ -30,6 +30,8 @@ export interface StateMachineRestore {
  *
  * @example A counter.
  * ```ts
+ * import type { StateMachine, StateMachineRestore } from '@synod/core';
+ *
  * class Counter implements StateMachine<number> {
  *   #total = 0;
  *   apply(_index: number, command: Uint8Array): number {

@@ -98,8 +98,10 @@ export function nextOrdinal(membership: Membership): number {
  *
  * @example n4 takes the place of n3.
  * ```ts
+ * const present = createMembership(['n1', 'n2', 'n3']);
  * const staying = present.members.filter(({ id }) => id !== 'n3');
  * const target = nextMembership(present, [...staying, { id: 'n4', ordinal: nextOrdinal(present), role: 'voter' }]);
+ * target.members.map(({ id }) => id); // ['n1', 'n2', 'n4']
  * ```
  */
 export function nextMembership(present: Membership, members: readonly Member[]): Membership {

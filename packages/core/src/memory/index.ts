@@ -2,7 +2,7 @@
  * In-memory reference implementations of the contracts, for tests, examples and browser pages. They follow all rules of
  * the contracts, but lose everything when the process ends.
  *
- * @example Two nodes exchange a payload.
+ * @example The transports of two nodes.
  * ```ts
  * import { MemoryNetwork } from '@synod/core/memory';
  *

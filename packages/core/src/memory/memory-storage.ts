@@ -69,7 +69,7 @@ interface Change {
  * const storage = new MemoryNodeStorage('00000000000000000000000000000001');
  * await storage.save({ receipt: { sequence: 1 }, entries: [], hardState: new Uint8Array([7]) });
  * const afterRestart = storage.reopen();
- * afterRestart.recover().hardState; // Uint8Array [7]
+ * afterRestart.recover().hardState; // Uint8Array.of(7)
  * ```
  */
 export class MemoryNodeStorage implements NodeStorage {

@@ -13,8 +13,10 @@ import { InvalidArgumentError } from '../errors.js';
  * const clock = new ManualClock();
  * let rang = false;
  * clock.after(10, () => (rang = true));
- * clock.advance(9); // rang is false
- * clock.advance(1); // rang is true
+ * clock.advance(9);
+ * rang; // false
+ * clock.advance(1);
+ * rang; // true
  * ```
  */
 export class ManualClock implements Clock {

@@ -59,8 +59,10 @@ const checkedLogBytesMax = 8 * 1024 * 1024;
  *
  * @example
  * ```ts
+ * import { createRaftEngine, raftMessageCodec } from '@synod/raft';
+ *
  * const blocks: Uint8Array[] = [];
- * const recorder = new EngineRecorder(createRaftEngine(options), {
+ * const recorder = new EngineRecorder(createRaftEngine({ id: 'n1', members: ['n1'] }), {
  *   codec: raftMessageCodec,
  *   nowUs: () => Date.now() * 1000,
  *   write: (block) => blocks.push(block),

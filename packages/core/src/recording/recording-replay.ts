@@ -58,6 +58,10 @@ export interface ReplayedRun {
  *
  * @example
  * ```ts
+ * import { raftMessageCodec, restoreRaftEngine } from '@synod/raft';
+ *
+ * declare const files: Uint8Array[];
+ *
  * for (const run of readRecording(files)) {
  *   const { difference } = replayRun(run, { codec: raftMessageCodec, restore: restoreRaftEngine });
  *   console.log(run.node, difference ?? 'no difference');

@@ -114,11 +114,14 @@ const nothing: readonly never[] = Object.freeze([]);
  *
  * @example
  * ```ts
+ * declare const bytes: Uint8Array; // a datagram from the sender
+ * declare function reply(datagram: Uint8Array): void;
+ *
  * const receiver = new DeliveryReceiver({ epoch: 1 });
  * receiver.step({ type: 'receive', nowMs: 5, bytes });
  * const effects = receiver.takeEffects();
  * for (const block of effects?.deliver ?? []) console.log(block);
- * for (const segment of effects?.send ?? []) encodeSegment(segment, writer);
+ * for (const segment of effects?.send ?? []) reply(segmentBytes(segment));
  * ```
  */
 export class DeliveryReceiver {

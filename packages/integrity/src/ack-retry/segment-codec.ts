@@ -86,9 +86,12 @@ export function segmentBytes(segment: Segment): Bytes {
  *
  * @example One datagram with all segments to send.
  * ```ts
- * writer.clear();
- * for (const segment of effects.send) encodeSegment(segment, writer);
- * socket.send(writer.view());
+ * declare const sender: DeliverySender;
+ * declare function send(datagram: Uint8Array): void;
+ *
+ * const writer = new ByteWriter();
+ * for (const segment of sender.takeEffects()?.send ?? []) encodeSegment(segment, writer);
+ * send(writer.take());
  * ```
  */
 export function encodeSegment(segment: Segment, writer: ByteWriter): void {

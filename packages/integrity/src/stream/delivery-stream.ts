@@ -61,6 +61,11 @@ export const streamOptionNames = ['deadAfterMs', 'datagramBytesMax', 'allowHalfO
  *
  * @example Over a link with a send method and a message event. The other side does the same, and reads.
  * ```ts
+ * import { createReadStream } from 'node:fs';
+ * import { pipeline } from 'node:stream/promises';
+ *
+ * declare const link: NodeJS.EventEmitter & { send(datagram: Uint8Array): void };
+ *
  * const stream = new DeliveryStream({ send: (datagram) => link.send(datagram) });
  * link.on('message', (datagram) => stream.receive(datagram));
  * await pipeline(createReadStream('file.bin'), stream);

@@ -23,10 +23,12 @@ const receiveBufferBytes = 4 * 2 ** 20;
  *
  * @example
  * ```ts
+ * import { createSocket } from 'node:dgram';
+ *
  * const server = udpStream(createSocket('udp4').bind(9000));
  * const client = udpStream(createSocket('udp4'), { host: '127.0.0.1', port: 9000 });
  * client.end('hello');
- * for await (const chunk of server) console.log(chunk.toString());
+ * for await (const chunk of server) console.log(chunk.toString()); // prints: hello
  * ```
  */
 export function udpStream(socket: Socket, options: UdpStreamOptions = {}): DeliveryStream {

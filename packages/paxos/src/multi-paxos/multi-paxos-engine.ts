@@ -86,12 +86,22 @@ import { advanceTransfer, stepDownAndTransfer, tickTransfer, transferLeadership 
  * @example A cluster with one node, without a runtime.
  * ```ts
  * const engine = createMultiPaxosEngine({ id: 'n1', members: ['n1'] });
+ * function executeEffects() {
+ *   for (let effects = engine.takeEffects(); effects !== undefined; effects = engine.takeEffects()) {
+ *     // A real host makes the save durable first.
+ *     if (effects.save !== undefined) engine.step({ type: 'saved', receipt: effects.save.receipt });
+ *     for (const { index, kind, data } of effects.committed) {
+ *       if (kind === 'command') console.log(new TextDecoder().decode(data));
+ *       engine.step({ type: 'applied', through: index });
+ *     }
+ *   }
+ * }
+ *
  * engine.step({ type: 'campaign' });
- * engine.step({ type: 'propose', commands: [{ proposal: 1, data: encodeUtf8('hello') }] });
- * const save = engine.takeEffects()?.save;
- * // make it durable, then:
- * if (save !== undefined) engine.step({ type: 'saved', receipt: save.receipt });
- * engine.takeEffects()?.committed; // the command
+ * executeEffects();
+ * engine.status().role; // 'leader'
+ * engine.step({ type: 'propose', commands: [{ proposal: 1, data: new TextEncoder().encode('hello') }] });
+ * executeEffects(); // prints: hello
  * ```
  */
 export function createMultiPaxosEngine(options: MultiPaxosOptions): ConsensusEngine<MultiPaxosMessage> {

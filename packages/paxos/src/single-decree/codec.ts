@@ -53,6 +53,11 @@ export const messageFormat = createMessageFormat<SingleDecreeMessage>(
  *
  * @example
  * ```ts
+ * import { ByteReader, ByteWriter } from '@synod/core';
+ * import { type SingleDecreeMessage, singleDecreeMessageCodec } from '@synod/paxos';
+ *
+ * declare const sent: SingleDecreeMessage;
+ *
  * const writer = new ByteWriter();
  * singleDecreeMessageCodec.encode(sent, writer); // a message from the effect `send`
  * const message = singleDecreeMessageCodec.decode(new ByteReader(writer.take()), sent.from, sent.to);

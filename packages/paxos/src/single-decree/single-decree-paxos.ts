@@ -206,7 +206,7 @@ interface Parts {
  *   // ... make effects.save durable here, and only then:
  *   if (effects.save !== undefined) node.step({ type: 'saved', sequence: effects.save.sequence });
  * }
- * node.status().decided; // Uint8Array [7]
+ * node.status().decided; // Uint8Array.of(7)
  * ```
  */
 export class SingleDecreePaxos {
