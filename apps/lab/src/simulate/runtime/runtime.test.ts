@@ -15,6 +15,12 @@ function runRuntimeOn(script: RuntimeScript, engine: 'raft' | 'paxos', options: 
   return runRuntime(script, subjectFor({ engine }), options);
 }
 
+/** The node loses power while it catches up, when its writes are long enough to be torn. */
+const repeatedPowerLosses = Array.from(
+  { length: 400 },
+  (_, seed) => ({ kind: 'powerLoss', atMs: 1000 + 10 * seed, durationMs: 20, node: 0, seed }) as const,
+);
+
 describe('the real runtime in virtual time', () => {
   it.each(engineNames)(
     'violates no rule under faults with %s',
@@ -44,8 +50,8 @@ describe('the real runtime in virtual time', () => {
       for (let seed = 1; seed <= 500 && missing.size > 0; seed++) {
         // A write is rarely torn among the other faults.
         const lacksOnlyTears = missing.size === 1 && missing.has('log tornTailCut');
-        const drawn = lacksOnlyTears ? (['powerLoss', 'slowDisk'] as const) : faults;
-        const script = drawRuntimeScript(seed, { durationMs: 5000, nodes: 3, faults: drawn });
+        const drawn = drawRuntimeScript(seed, { durationMs: 5000, nodes: 3, faults });
+        const script = lacksOnlyTears ? { ...drawn, startsAlone: false, faults: repeatedPowerLosses } : drawn;
         const { finding, coverage } = await runRuntimeOn(script, engine);
         expect(finding, `seed ${seed}`).toBeUndefined();
         for (const situation of Object.keys(coverage)) missing.delete(situation);
