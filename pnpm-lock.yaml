@@ -72,9 +72,6 @@ importers:
       '@node-rs/bcrypt':
         specifier: 1.10.8
         version: 1.10.8
-      '@node-rs/crc32':
-        specifier: 1.10.8
-        version: 1.10.8
       '@opentelemetry/api':
         specifier: 1.10.0
         version: 1.10.0
@@ -482,6 +479,9 @@ importers:
       '@node-rs/crc32':
         specifier: 1.10.8
         version: 1.10.8
+      wabt:
+        specifier: 1.0.39
+        version: 1.0.39
 
   packages/linearizability:
     dependencies:
@@ -5126,6 +5126,10 @@ packages:
       typescript:
         optional: true
 
+  wabt@1.0.39:
+    resolution: {integrity: sha512-ba+dRL/75VQQY7RkU/CgriGbkoWAfS8TDyUlJfJhJ8KhtXgMl5dhNvoPNUcQ9IWRhW8u41glMSuZeTvsYq2rRg==}
+    hasBin: true
+
   walk-up-path@4.0.0:
     resolution: {integrity: sha512-3hu+tD8YzSLGuFYtPRb48vdhKMi0KQV5sn+uWr8+7dMEq/2G/dtLrdDinkLjqq5TIbIBjYJ4Ax/n3YiaW7QM8A==}
     engines: {node: 20 || >=22}
@@ -9554,6 +9558,8 @@ snapshots:
       '@vue/shared': 3.5.45
     optionalDependencies:
       typescript: 5.9.3
+
+  wabt@1.0.39: {}
 
   walk-up-path@4.0.0: {}
 

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { crc32c } from '@synod/integrity';
 import { udpStream } from '@synod/integrity/stream';
-import { bundle, type Comparison, type Jobs, type Repeat, repeating } from './comparison.js';
+import { type Comparison, type Jobs, type Repeat, repeating } from './comparison.js';
 
 type Checksum = (data: Uint8Array) => number;
 
-/** The peers are the fastest CRC-32C that we found, which is native, a widely used one in JavaScript, and UDX's streams. */
+/** The peers are two widely used CRC-32C packages, one native and one in JavaScript, and UDX's streams. */
 export const integrity: Comparison = {
   peers: ['@node-rs/crc32@1.10.8', 'crc-32@1.2.2', 'udx-native@1.22.0'],
   imports: [
@@ -15,10 +15,8 @@ export const integrity: Comparison = {
     ['crc-32/crc32c', 'buf'],
   ],
   async jobs(loadPeer, closed) {
-    const alone = await importAlone<{ crc32c: Checksum }>('@synod/integrity', 'crc32c');
     const checksums = Object.entries<Checksum>({
-      '@synod/integrity': alone.crc32c,
-      '@synod/integrity with native code': crc32c,
+      '@synod/integrity': crc32c,
       '@node-rs/crc32': loadPeer('@node-rs/crc32').crc32c,
       'crc-32': loadPeer('crc-32/crc32c').buf,
     });
@@ -37,12 +35,10 @@ export const integrity: Comparison = {
 
 /** Both sides of each stream run in this process, so the time is that of sender and receiver together. */
 async function streamJobs(loadPeer: NodeJS.Require, closed: AbortSignal): Promise<Jobs> {
-  const alone = await importAlone<{ udpStream: typeof udpStream }>('@synod/integrity/stream', 'udpStream');
   return {
     '1 MB through a stream over UDP': {
       'udx-native': udxTransfer(loadPeer, closed),
-      '@synod/integrity': await ownTransfer(alone.udpStream, closed),
-      '@synod/integrity with native code': await ownTransfer(udpStream, closed),
+      '@synod/integrity': await ownTransfer(closed),
     },
   };
 }
@@ -61,10 +57,14 @@ function udxTransfer(loadPeer: NodeJS.Require, closed: AbortSignal): Repeat {
   return transfer(writer, reader, closed);
 }
 
-async function ownTransfer(open: typeof udpStream, closed: AbortSignal): Promise<Repeat> {
+async function ownTransfer(closed: AbortSignal): Promise<Repeat> {
   const socket = createSocket('udp4').bind(0, '127.0.0.1');
   await once(socket, 'listening');
-  return transfer(open(createSocket('udp4'), { port: socket.address().port }), open(socket), closed);
+  return transfer(
+    udpStream(createSocket('udp4'), { port: socket.address().port }),
+    udpStream(socket),
+    closed,
+  );
 }
 
 /** Returns a job that writes a megabyte in chunks like those of a file, and waits until it has been read. */
@@ -83,9 +83,4 @@ function transfer(writer: Duplex, reader: Duplex, closed: AbortSignal): Repeat {
       if (!writer.write(chunk)) await once(writer, 'drain');
     await complete;
   };
-}
-
-/** Imports from a data URL, where the optional native package cannot be found. */
-async function importAlone<Module>(module: string, name: string): Promise<Module> {
-  return import(`data:text/javascript,${encodeURIComponent(await bundle(module, name))}`);
 }
