@@ -12,7 +12,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { cpuSeconds } from '../measuring.js';
 
 /** The measured transports. */
-export type WireName = '@synod/transport-ws' | 'ws with batching' | 'socket.io';
+export type WireName = '@synod/transport-ws' | 'ws' | 'ws with batching' | 'socket.io';
 
 /** The load that the sender creates. */
 export interface Flood {
@@ -56,19 +56,8 @@ const wireKinds: Readonly<Record<WireName, WireKind>> = {
     listen: async (onMessage) => (await startNode('b', 'a', 1, onMessage)).port,
     connect: async (port, onMessage) => (await startNode('a', 'b', port, onMessage)).connected(),
   },
-  'ws with batching': {
-    async listen(onMessage) {
-      const server = new WebSocketServer({ host: '127.0.0.1', port: 0, perMessageDeflate: false });
-      server.on('connection', (socket) => batchingWire(socket, onMessage));
-      await once(server, 'listening');
-      return (server.address() as AddressInfo).port;
-    },
-    async connect(port, onMessage) {
-      const socket = new WebSocket(`ws://127.0.0.1:${port}`, { perMessageDeflate: false });
-      await once(socket, 'open');
-      return batchingWire(socket, onMessage);
-    },
-  },
+  ws: overWs(plainWire),
+  'ws with batching': overWs(batchingWire),
   // Imported late, so that it takes no memory in the processes of the others.
   'socket.io': {
     async listen(onMessage) {
@@ -183,6 +172,38 @@ function socketIoWire(
       }),
   };
   socket.on('message', (data) => onMessage(data, wire));
+  return wire;
+}
+
+function overWs(wireOf: (socket: WebSocket, onMessage: OnMessage) => Wire): WireKind {
+  return {
+    async listen(onMessage) {
+      const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
+      server.on('connection', (socket) => wireOf(socket, onMessage));
+      await once(server, 'listening');
+      return (server.address() as AddressInfo).port;
+    },
+    async connect(port, onMessage) {
+      const socket = new WebSocket(`ws://127.0.0.1:${port}`);
+      await once(socket, 'open');
+      return wireOf(socket, onMessage);
+    },
+  };
+}
+
+/** Sends each message as a WebSocket message. Only the one that fills the socket has a callback. */
+function plainWire(socket: WebSocket, onMessage: OnMessage): Wire {
+  let written = Promise.resolve();
+  const wire: Wire = {
+    send(message) {
+      const hasRoom = socket.bufferedAmount < socketBytesMax;
+      if (hasRoom) socket.send(message);
+      else written = new Promise((resolve) => socket.send(message, () => resolve()));
+      return hasRoom;
+    },
+    room: () => written,
+  };
+  socket.on('message', (data: Buffer) => onMessage(data, wire));
   return wire;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Measures messages in one direction between two processes. The peer is raw `ws` with batching, but without checksums,
- * queues, limits or heartbeats. socket.io is the best-known package with comparable features.
+ * Measures messages in one direction between two processes. The peer is `ws` at its defaults, which has no checksums,
+ * queues, limits or heartbeats. With batching by hand, it shows the least that small messages can cost.
+ * socket.io is the best-known package with comparable features.
  */
 import { fileURLToPath } from 'node:url';
 import { killSubprocesses, Subprocess } from '@synod/testing/internal/processes';
@@ -9,7 +10,7 @@ import { type BenchOptions, takeTurns } from './harness.js';
 import type { Flood, FloodFigures, WireName } from './transport-process.js';
 
 const rounds = 5;
-const wires: readonly WireName[] = ['ws with batching', '@synod/transport-ws', 'socket.io'];
+const wires: readonly WireName[] = ['ws', 'ws with batching', '@synod/transport-ws', 'socket.io'];
 const loads = [
   { messageBytes: 100, burst: 512 },
   { messageBytes: 100, burst: 1 },

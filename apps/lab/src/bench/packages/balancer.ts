@@ -1,4 +1,4 @@
-/** Compares `@synod/balancer` with undici's `BalancedPool` for HTTP, and with `load-balancers` for a pick alone. */
+/** Compares `@synod/balancer` with undici's `BalancedPool` for HTTP, and its strategies with each other. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import {
@@ -26,13 +26,12 @@ interface Dispatcher {
 
 /** The time of a request includes that of the servers, which run in this process. */
 export const balancer: Comparison = {
-  peers: ['undici@7.30.2', 'load-balancers@1.3.52'],
+  peers: ['undici@7.30.2'],
   imports: [
     ['@synod/balancer', 'Balancer'],
     ['@synod/balancer/fetch', 'balancedFetch'],
     ['@synod/balancer/undici', 'balance'],
     ['undici', 'BalancedPool'],
-    ['load-balancers', 'P2cBalancer'],
   ],
   async jobs(loadPeer, closed) {
     const urls = [await serve(closed), await serve(closed), await serve(closed)];
@@ -44,19 +43,15 @@ export const balancer: Comparison = {
       );
     const get = balancedFetch(urls);
     const pooled: object = { dispatcher: new BalancedPool(urls) };
-    const pickOneOf = (size: number) => {
-      const theirs: { pick(): number } = new (loadPeer('load-balancers').P2cBalancer)(size);
-      return {
-        'load-balancers': repeating(() => theirs.pick()),
-        default: picks(undefined, size),
-        'round robin': picks(new RoundRobin(), size),
-        'weighted round robin': picks(new SmoothWeightedRoundRobin(), size),
-        'least request': picks(new LeastRequest(), size),
-        'peak EWMA': picks(new PeakEwma(), size),
-        'ring hash': picks(new RingHash(), size),
-        Maglev: picks(new Maglev(), size),
-      };
-    };
+    const pickOneOf = (size: number) => ({
+      default: picks(undefined, size),
+      'round robin': picks(new RoundRobin(), size),
+      'weighted round robin': picks(new SmoothWeightedRoundRobin(), size),
+      'least request': picks(new LeastRequest(), size),
+      'peak EWMA': picks(new PeakEwma(), size),
+      'ring hash': picks(new RingHash(), size),
+      Maglev: picks(new Maglev(), size),
+    });
     return {
       "undici's request": {
         BalancedPool: request(new BalancedPool(urls)),

@@ -19,12 +19,12 @@ export const core: Comparison = {
   jobs(loadPeer) {
     const { Writer, Reader }: Protobuf = loadPeer('protobufjs/minimal');
     const data = new Uint8Array(64);
-    const ours = () => {
-      const writer = new ByteWriter();
+    const reused = new ByteWriter();
+    const ours = (writer: ByteWriter) => {
       writer.varint(1_000_000);
       writer.string('node-1');
       writer.bytes(data);
-      const reader = new ByteReader(writer.take());
+      const reader = new ByteReader(writer.view());
       return [reader.varint(), reader.string(), reader.bytes()];
     };
     const theirs = () => {
@@ -37,7 +37,11 @@ export const core: Comparison = {
     };
     return {
       'write and read a number, a name and 64 bytes': {
-        '@synod/core': repeating(ours),
+        '@synod/core': repeating(() => ours(new ByteWriter())),
+        '@synod/core, with one writer for all records': repeating(() => {
+          reused.clear();
+          return ours(reused);
+        }),
         protobufjs: repeating(theirs),
       },
     };
