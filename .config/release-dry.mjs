@@ -5,6 +5,7 @@ import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
 import { cleanEnvironment, root, say, setup } from './pm.mjs';
+import { repositorySite } from './readme-links.mjs';
 
 await setup();
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-dry-'));
@@ -14,6 +15,9 @@ const clone = path.join(scratch, 'synod');
 execFileSync('git', ['clone', '--quiet', '--no-hardlinks', root, clone]);
 // Changesets always compares with the branch `main`, whichever branch is checked out here.
 execFileSync('git', ['checkout', '--quiet', '-B', 'main'], { cwd: clone });
+const site = repositorySite();
+if (site === undefined) say('the remote origin is not a web site, so the packages link to no repository');
+else execFileSync('git', ['remote', 'set-url', 'origin', site], { cwd: clone });
 const uncommitted = execFileSync('git', ['status', '--porcelain'], { cwd: root, encoding: 'utf8' });
 if (uncommitted !== '') say('there are uncommitted changes: the dry run shows the last commit, without them');
 pnpmInClone('install', '--frozen-lockfile', '--prefer-offline', '--reporter=silent');
@@ -24,9 +28,12 @@ say('new versions and changelogs');
 pnpmInClone('exec', 'changeset', 'version');
 // The lock file must match the new versions, which the packages include.
 pnpmInClone('install', '--no-frozen-lockfile', '--prefer-offline', '--reporter=silent');
+pnpmInClone('--dir', '.config', 'run', 'release:first');
 execFileSync('git', ['add', '--all'], { cwd: clone });
 execFileSync('git', ['--no-pager', 'diff', '--cached', '--stat'], { cwd: clone, stdio: 'inherit' });
 say('building and checking the packages');
+pnpmInClone('--dir', '.config', 'run', 'release:first', '--check');
+pnpmInClone('--dir', '.config', 'run', 'check:tidy');
 pnpmInClone('exec', 'turbo', 'run', 'build', '--output-logs=errors-only');
 pnpmInClone('--dir', '.config', 'run', 'declarations');
 pnpmInClone('--dir', '.config', 'run', 'check:release');

@@ -1,10 +1,5 @@
 # Collects the pending changesets in a pull request. Once it is merged, publishes the new versions, the image and the site.
-#
-# Settings of the repository:
-# - The secret NPM_TOKEN.
-# - The variables IMAGE_REGISTRY (a host), IMAGE_NAME and IMAGE_USER, and the secret IMAGE_TOKEN. Without IMAGE_REGISTRY,
-#   the image is built and tested, but not pushed.
-# - GitHub Pages with the source "GitHub Actions".
+# ../RELEASING.md lists the settings that it needs. npm trusts this file by its name, so do not rename it.
 name: release
 on:
   push:
@@ -42,25 +37,33 @@ jobs:
       pull-requests: write
       id-token: write
     outputs:
-      published: ${{ steps.changesets.outputs.published }}
-      packages: ${{ steps.changesets.outputs.publishedPackages }}
+      # The versions that were released from this commit, by this job or by hand.
+      tags: ${{ steps.released.outputs.tags }}
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
-          node-version: "22"
-      - run: sudo .ci/system-libraries --long
-      - id: changesets
+          # Trusted publishing needs npm 11.5.1 or newer.
+          node-version: "24"
+      - id: plan
+        name: Continue only after the first release, and if this commit is not released yet
+        run: |
+          if [ -n "$(git tag --list '*@*')" ] && [ -z "$(git tag --list '*@*' --points-at HEAD)" ]; then
+            echo "due=true" >> "$GITHUB_OUTPUT"
+          fi
+      - if: steps.plan.outputs.due
+        run: sudo .ci/system-libraries --long
+      - if: steps.plan.outputs.due
         uses: changesets/action@v1
         with:
           version: npm run tool -- release:version
           publish: npm run tool -- release:publish
         env:
           GITHUB_TOKEN: ${{ secrets.GITHUB_TOKEN }}
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
-          NPM_CONFIG_PROVENANCE: "true"
+      - id: released
+        run: echo "tags=$(git tag --list '*@*' --points-at "$GITHUB_SHA" | xargs)" >> "$GITHUB_OUTPUT"
 
   # Builds at every push, so that a broken Dockerfile is noticed before a release.
   image:
@@ -72,7 +75,7 @@ jobs:
       - run: docker build --file apps/cluster/deploy/Dockerfile --tag synod .
       - run: docker run --rm --read-only --tmpfs /tmp --cap-drop ALL synod demo --smoke
       - name: Push the image
-        if: vars.IMAGE_REGISTRY != '' && contains(needs.release.outputs.packages, '"@synod/cluster"')
+        if: vars.IMAGE_REGISTRY != '' && contains(needs.release.outputs.tags, '@synod/cluster@')
         env:
           REGISTRY: ${{ vars.IMAGE_REGISTRY }}
           NAME: ${{ vars.IMAGE_NAME }}
@@ -86,7 +89,7 @@ jobs:
 
   site:
     needs: release
-    if: needs.release.outputs.published == 'true'
+    if: needs.release.outputs.tags != ''
     runs-on: ubuntu-latest
     timeout-minutes: 20
     permissions:
