@@ -134,7 +134,20 @@ export function lacksDescriptors(error: unknown): boolean {
 
 /** Returns whether an error of the operating system has one of these codes. */
 export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
-  return codes.includes(Object(error).code);
+  const { code, errno } = Object(error);
+  return codes.includes(code) || errorNumbersOf(codes).includes(errno);
+}
+
+/**
+ * Returns the values of `errno` in errors with these codes. Node.js has no name for `EDQUOT` and `ESTALE`, and reports them with a
+ * code such as `UNKNOWN`.
+ */
+export function errorNumbersOf(codes: readonly string[]): number[] {
+  // Not imported, because this file also runs in browsers.
+  const numbers = globalThis.process?.getBuiltinModule?.('node:os').constants.errno;
+  return Object.entries<number>(numbers ?? {})
+    .filter(([code]) => codes.includes(code))
+    .map(([, number]) => -number);
 }
 
 /** The storage was closed before the call. Code `STORAGE_CLOSED`. */

@@ -1,6 +1,7 @@
 /** The thread of the log: what it keeps going, its failures, and the fallback to Node's thread pool. */
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
+import { constants } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import type { NodeStorage } from '@synod/core';
@@ -111,10 +112,23 @@ it.each(['EIO', 'ENOSPC'] as const)(
   },
 );
 
-it('keeps a batch waiting while the disk is full, and writes it when there is space', async () => {
+it.each([
+  ['the disk', { code: 'ENOSPC' }],
+  // As Node.js reports it. Windows has no such number.
+  [
+    'the quota',
+    constants.errno.EDQUOT ? { code: 'UNKNOWN', errno: -constants.errno.EDQUOT } : { code: 'EDQUOT' },
+  ],
+])('keeps a batch waiting while %s is full, and writes it when there is space', async (_, fields) => {
   const isFull = sharedFlag();
   onTestFinished(
-    await injectDiskFault(({ name }, [isOn]) => (isOn && name === 'write' ? 'ENOSPC' : 0), isFull),
+    await injectDiskFault(
+      ({ name }, { isFull, fields }) => {
+        if (isFull[0] && name === 'write') throw Object.assign(new Error('full'), fields);
+        return 0;
+      },
+      { isFull, fields },
+    ),
   );
   const storage = await openWalDirectory(directory, { reserveBytes: 0 });
   await storage.save(writeOf([entryOf(1)]));

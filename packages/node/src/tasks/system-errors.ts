@@ -19,7 +19,9 @@ export function typedSystemError<Thrown>(
   effect: Effect = 'none',
 ): Thrown | SynodError {
   const { code, message: reason } = Object(cause);
-  if (isSynodError(cause) || !/^(E[A-Z]+|ERR_ACCESS_DENIED)$/.test(code)) return cause;
+  // Node.js has no name for some errors, such as an exceeded disk quota.
+  const isOfSystem = /^(E[A-Z]+|ERR_ACCESS_DENIED|UNKNOWN|Unknown system error -\d+)$/.test(code);
+  if (isSynodError(cause) || !isOfSystem) return cause;
   const problem = `${subject} cannot be used (${reason})`;
   if (/^(E(EXIST|NOTDIR|ISDIR|NOENT|ACCES|PERM|ROFS|LOOP|NAMETOOLONG)|ERR_ACCESS_DENIED)$/.test(code)) {
     const message = `${problem}: use a directory that this user can write to`;

@@ -3,7 +3,7 @@
  * bundlers lose the files of workers, and add references to their own helpers to a function. Its test checks the
  * types, and defines `BlockingCalls` as {@link ThreadCalls} without promises.
  */
-import { missingFileCodes, outOfSpaceCodes } from '../errors.js';
+import { errorNumbersOf, missingFileCodes, outOfSpaceCodes } from '../errors.js';
 import type { Disk, FileStats } from './disk.js';
 import { ownerOnly } from './owner-only.js';
 
@@ -53,10 +53,10 @@ export const logThreadProgram = `
 const fs = process.getBuiltinModule('node:fs');
 const { MessageChannel, parentPort } = process.getBuiltinModule('node:worker_threads');
 if (parentPort === null) throw new Error('this program must run in a worker thread');
-/** @param {{ code: string }} error */
-const isOutOfSpace = (error) => ${JSON.stringify(outOfSpaceCodes)}.includes(error.code);
-/** @param {{ code: string }} error */
-const isMissing = (error) => ${JSON.stringify(missingFileCodes)}.includes(error.code);
+/** @param {{ code: string, errno: number }} error */
+const isOutOfSpace = (error) => ${hasCodeSource(outOfSpaceCodes)};
+/** @param {{ code: string, errno: number }} error */
+const isMissing = (error) => ${hasCodeSource(missingFileCodes)};
 
 // This thread rarely collects garbage. A buffer that is transferred to a closed port is freed at once.
 const closedPort = new MessageChannel().port1;
@@ -146,3 +146,8 @@ parentPort.on('message', ([name, ...args]) => {
   if (args[0] instanceof ArrayBuffer && args[0].byteLength > 4096) closedPort.postMessage(null, [args[0]]);
 });
 `;
+
+/** Returns the source of an expression that does for the variable `error` what `hasCode` does. */
+function hasCodeSource(codes: readonly string[]): string {
+  return `${JSON.stringify(codes)}.includes(error.code) || [${errorNumbersOf(codes)}].includes(error.errno)`;
+}
