@@ -40,3 +40,18 @@ it.concurrent('says why the peers that must connect to a new node are unreachabl
     (await node.explain()).findings.find(({ code }) => code === 'NODE_WAITS')?.cause;
   await test.expect.poll(waiting, patience).toMatch(/n1: .*status 418.*n2: .*ECONNREFUSED/);
 });
+
+it.concurrent('reports a node that ends at once after each start', async (test) => {
+  const site = await Site.create('open', 'raft', test);
+  const peers = site.peers('a');
+  const [first, , observer] = await site.startAll('old', { peers });
+  await first?.write('founded');
+  await first?.node.close();
+  for (let restarts = 0; restarts < 6; restarts++) {
+    const { node, read } = await site.start('old', 'n1', { peers });
+    await read();
+    await node.close();
+  }
+  const causes = async () => (await observer?.node.explain())?.findings.map(({ cause }) => cause).join();
+  await test.expect.poll(causes, patience).toContain('n1 keeps ending and starting again');
+});

@@ -179,6 +179,12 @@ export class LinkMonitor {
     return roundTripMs;
   }
 
+  /** Like {@link LinkMonitor.ping}, but measures nothing, because a node that starts or fails says little about the network. */
+  greet(peers: PeerCalls, greeting: string): void {
+    if (!this.#isConnected) return;
+    peers.call(this.peer.id, 'ping', Buffer.from(greeting), pingTimeoutMs).catch(() => undefined);
+  }
+
   /** Probes the peer's port if the peer is silent, unless a refused handshake already explains the silence. */
   async probe(): Promise<void> {
     const lastSignMs = (): number => Math.max(this.#answeredAtMs, this.#refusedAtMs + limits.silentMs);

@@ -117,7 +117,7 @@ export class NodeSignals {
       this.#metOtherEpoch(event.peer, event.refusal.reason);
     else if (event.type === 'refused' && event.by === 'us' && !this.#links.has(event.peer ?? ''))
       this.#history.add('refusedNode', () => event.refusal.reason);
-    else if ('peer' in event && event.peer !== undefined) this.#links.get(event.peer)?.observe(event);
+    else if ('peer' in event && event.peer !== undefined) this.#observeLink(event.peer, event);
     else if (event.type === 'leaderChanged' && event.leader !== undefined)
       this.#leaderIs(event.leader, event.term);
     else if (event.type === 'campaignStarted' && this.#term !== undefined)
@@ -130,7 +130,7 @@ export class NodeSignals {
     else if (event.type === 'failed' && 'reason' in event) {
       this.#hasFailed = true;
       this.#report = `it failed: ${event.reason}`;
-      for (const link of this.#links.values()) void this.#ping(link);
+      for (const link of this.#links.values()) link.greet(this.#node.peers, this.#greeting);
     }
   }
 
@@ -177,6 +177,13 @@ export class NodeSignals {
     clearInterval(this.#timer);
   }
 
+  #observeLink(peer: NodeId, event: NodeEvent['event']): void {
+    const link = this.#links.get(peer);
+    link?.observe(event);
+    // The peer must learn of this start even if this node crashes before its first regular ping.
+    if (event.type === 'peerUp') link?.greet(this.#node.peers, this.#greeting);
+  }
+
   #metOtherEpoch(peer: NodeId, reason: string): void {
     if (this.#foreignIds.size < foreignIdsMax) this.#foreignIds.add(peer);
     if (this.#foreignIds.has(peer)) this.#history.add('otherEpoch', () => reason, peer);
@@ -220,14 +227,18 @@ export class NodeSignals {
       if (peers.find((peer) => peer.id === id)?.address !== link.peer.address) this.#links.delete(id);
     for (const peer of peers.filter(({ id }) => !this.#links.has(id))) {
       const state = this.#node.platform.transport.connected().includes(peer.id) ? 'connected' : unconnected;
-      this.#links.set(peer.id, new LinkMonitor(peer, state, this.#history, this.#process));
+      const link = new LinkMonitor(peer, state, this.#history, this.#process);
+      this.#links.set(peer.id, link);
+      link.greet(this.#node.peers, this.#greeting);
     }
   }
 
   #sampleLinks(): void {
     this.#updateLinks('new');
     for (const [peer, link] of this.#links) {
-      void this.#ping(link).then((ms) => ms === undefined || this.onRoundTrip?.(peer, ms));
+      void link
+        .ping(this.#node.peers, this.#greeting)
+        .then((ms) => ms === undefined || this.onRoundTrip?.(peer, ms));
       if (link.isPrompt) continue;
       const stats = systemOf(this.#node.platform)?.transport.stats();
       link.read(stats?.peers.find((each) => each.peer === peer));
@@ -240,11 +251,8 @@ export class NodeSignals {
     }
   }
 
-  #ping(link: LinkMonitor): Promise<number | undefined> {
-    return link.ping(
-      this.#node.peers,
-      `${this.#start} ${this.#hasFailed ? 'FAILED' : 'RUNNING'} ${this.#report}`,
-    );
+  get #greeting(): string {
+    return `${this.#start} ${this.#hasFailed ? 'FAILED' : 'RUNNING'} ${this.#report}`;
   }
 
   #sampleNode(): void {
