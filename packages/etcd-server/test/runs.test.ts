@@ -2,7 +2,11 @@
 import { once } from 'node:events';
 import type { CloseOptions, ScheduledRun, ScheduleOptions } from '@synod/etcd-client';
 import { Connection, createClient } from '@synod/etcd-client/internal/wire';
+import { finishSteps } from '@synod/node/internal/tasks';
 import { expect, it, vi } from 'vitest';
+import { JobMonitor } from '../src/host/job-monitor.js';
+import { readJobs } from '../src/host/job-queries.js';
+import { type EtcdNode, storeOf } from '../src/start-etcd.js';
 import {
   channelOf,
   clients,
@@ -217,6 +221,53 @@ it.each<[string, ScheduleOptions, number]>([
     expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/"job" .* holds up later ones.* web1/)));
   },
 );
+
+it.each([[[4]], [[0.1, 5]]])(
+  'runs of %j seconds that keep falling behind cause one warning',
+  async (seconds) => {
+    await open().schedule('job', everySecond, (run) => sleep(seconds[note(run) % seconds.length] ?? 0));
+    await pass(12);
+    expect(warnings).toEqual([]);
+    await pass(25);
+    expect(warnings).toEqual([expect.stringMatching(/"job" keeps falling behind, and is 1\d s late/)]);
+  },
+);
+
+it('runs that catch up after a downtime cause no warning', async () => {
+  const first = await open().schedule('job', everySecond, note);
+  await pass(2.5);
+  await Promise.all([first.close(), pass(15)]);
+  await open().schedule('job', everySecond, (run) => sleep(0.5).then(() => note(run)));
+  await pass(5.1);
+  expect([starts.length, warnings]).toEqual([12, []]);
+});
+
+it('a run whose lease has expired is shown as lost, although no process has recorded that', async () => {
+  const link: Link = {};
+  await startRun(() => new Promise(() => {}), { processName: 'web1' }, open(link));
+  const { schedules } = open();
+  const store = storeOf(etcd.nodes[0] as EtcdNode) ?? expect.unreachable();
+  const monitor = new JobMonitor(store.server.backend);
+  await monitor.loadSchedules();
+  const expectShown = async (running: object[], lost: number) => {
+    const expected = {
+      running,
+      counts: { lost },
+      recent: Array(lost).fill({ outcome: 'lost', process: 'web1' }),
+    };
+    expect(await schedules.status('job')).toMatchObject(expected);
+    expect(finishSteps(readJobs(store.machine)).schedules).toMatchObject([expected]);
+    expect(monitor.scheduleMetrics(Date.now()).synod_schedule_failing).toEqual([['job', lost > 0]]);
+  };
+  await expectShown([{ process: 'web1' }], 0);
+  link.isCut = true;
+  await pass(15);
+  await expireLeases();
+  await expectShown([], 1);
+  link.isCut = false;
+  await pass(5);
+  await expectShown([], 1);
+});
 
 it('a run that holds up a triggered one causes a warning', async () => {
   const { schedule } = await startRun(untilAborted);

@@ -1,7 +1,7 @@
 /** Reads the locks, schedules and shares from the keys of a store, for the command `synod jobs` and the dashboard. */
 import { isLockKey, type Stored } from '../keys/ranges.js';
 import { type Contender, type Jobs, type JobTable, jobTables, type ShareDocument } from './job-tables.js';
-import { recordFormat, scheduleKeys } from './schedule-record.js';
+import { type Run, recordFormat, scheduleKeys, showingLosses } from './schedule-record.js';
 import { decodeListing, sharePrefix } from './share.js';
 
 /** Response to `GET /v1/jobs`. */
@@ -18,17 +18,25 @@ interface ShareKeys {
   readonly owners: Map<string, bigint>;
 }
 
-/** Collects keys, in any order. */
+/** Collects keys. Those of schedules must be added in ascending order, in which the keys of runs precede the records. */
 export class JobOverview {
   readonly #locks = new Map<string, Contender[]>();
   readonly #schedules: JobsDocument['schedules'][number][] = [];
   readonly #shares = new Map<string, ShareKeys>();
+  readonly #runKeys = new Set<string>();
+  readonly #firstRevision: number;
+
+  /** @param firstRevision - The revision at the first read, unless all keys are read at the same one. */
+  constructor(firstRevision = Infinity) {
+    this.#firstRevision = firstRevision;
+  }
 
   /** Ignores a key that belongs to nothing of these. */
   add(kv: Stored): void {
     const key = Buffer.from(kv.key).toString();
     try {
       if (key.startsWith(scheduleKeys.record)) this.#addSchedule(key.slice(scheduleKeys.record.length), kv);
+      else if (key.startsWith(scheduleKeys.run)) this.#runKeys.add(key);
       else if (key.startsWith(sharePrefix)) this.#addToShare(key.slice(sharePrefix.length), kv);
       else if (isLockKey(kv) && !key.startsWith(scheduleKeys.all))
         this.#addToLock(key.slice(0, key.lastIndexOf('/')), kv);
@@ -46,9 +54,12 @@ export class JobOverview {
     return { ...jobs, tables: jobTables(jobs, Date.now()), more };
   }
 
-  #addSchedule(name: string, { value }: Stored): void {
+  #addSchedule(name: string, { value, modRevision }: Stored): void {
     const record = recordFormat.decode(value);
-    if (!record.isRemoved) this.#schedules.push({ ...record, name });
+    // A newer record can have runs that started after the keys of runs were read.
+    const hasExpired = ({ id }: Run) =>
+      modRevision <= this.#firstRevision && !this.#runKeys.has(scheduleKeys.run + id);
+    if (!record.isRemoved) this.#schedules.push({ ...showingLosses(record, hasExpired), name });
   }
 
   #addToLock(name: string, kv: Stored): void {

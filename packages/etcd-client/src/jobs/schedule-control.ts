@@ -1,7 +1,7 @@
 /** Reads and changes schedules by name. Each change replaces the record, so it needs no process that has the schedule's code. */
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue } from '@synod/core/toolkit';
-import { type CallOptions, parseOptions } from '../cancellation.js';
+import { type CallOptions, Deadline, parseOptions } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { PrefixKeys } from '../keys/keys.js';
 import { Prefix } from '../keys/ranges.js';
@@ -12,6 +12,7 @@ import {
   resumed,
   type ScheduleRecord,
   scheduleKeys,
+  showingLosses,
   statusOf,
   triggered,
 } from './schedule-record.js';
@@ -38,7 +39,7 @@ export function schedulesOf(connection: Connection): Schedules {
     };
   return {
     async status(name, options) {
-      const record = (await records.get(name, options))?.value;
+      const record = await readForStatus(connection, name, options);
       return record === undefined || record.isRemoved ? undefined : statusOf(record);
     },
     trigger: change('trigger'),
@@ -51,6 +52,30 @@ export function schedulesOf(connection: Connection): Schedules {
 /** Returns the records of all schedules, by their names. */
 export function recordsOf(connection: Connection): PrefixKeys<ScheduleRecord> {
   return new PrefixKeys(connection, new Prefix(scheduleKeys.record), recordFormat);
+}
+
+/** Reads the record of a schedule, and shows the runs whose leases have expired as lost. */
+export async function readForStatus(
+  connection: Connection,
+  name: string,
+  options: CallOptions = {},
+): Promise<ScheduleRecord | undefined> {
+  const records = recordsOf(connection);
+  const deadline = new Deadline(parseOptions(options), connection.settings.timeoutMs);
+  const record = (await records.get(name, options))?.value;
+  if (record === undefined || record.running.length === 0) return record;
+  const ids = record.running.map(({ id }) => id);
+  const success = ids.map((id) => ({ requestRange: { key: Buffer.from(scheduleKeys.run + id) } }));
+  const { responses } = await connection.call(
+    'Txn',
+    { success },
+    { isRepeatable: true, ...deadline.remaining },
+  );
+  const absent = ids.filter((_, at) => responses[at]?.responseRange?.kvs.length === 0);
+  if (absent.length === 0) return record;
+  // The key of a run is also absent if the run has ended since the first read.
+  const current = await records.get(name, deadline.remaining);
+  return current && showingLosses(current.value, ({ id }) => absent.includes(id));
 }
 
 /**

@@ -150,6 +150,23 @@ export function lateFromOf(record: ScheduleRecord): number {
   );
 }
 
+/**
+ * Returns by how many milliseconds the newest running occurrence has started late, and the same for the occurrence before it
+ * if that was still running when the newest was due.
+ */
+export function startDelaysOf({
+  running,
+  recent,
+}: ScheduleRecord): readonly [newestMs?: number, previousMs?: number] {
+  const delayOf = ({ scheduledAt, startedAt = scheduledAt }: Run) => startedAt - scheduledAt;
+  const [newest, previous] = [...running, ...recent]
+    .filter(({ isManual, attempt, outcome }) => !isManual && attempt === 1 && outcome !== 'missed')
+    .sort((left, right) => right.scheduledAt - left.scheduledAt);
+  if (newest === undefined || newest.outcome !== undefined) return [];
+  const hasWaited = previous !== undefined && (previous.endedAt ?? Infinity) > newest.scheduledAt;
+  return hasWaited ? [delayOf(newest), delayOf(previous)] : [delayOf(newest)];
+}
+
 /** Returns the requests that may start. During a pause, that is only a triggered run. */
 function requestsOf({ queued, isPaused }: ScheduleRecord): readonly Request[] {
   return isPaused ? queued.filter(({ isManual, attempt }) => isManual && attempt === 1) : queued;
@@ -271,6 +288,17 @@ function reporting(
 ): ScheduleRecord {
   const counts = { ...record.counts, [run.outcome]: record.counts[run.outcome] + count };
   return { ...record, counts, recent: [run, ...record.recent].slice(0, limits.recent) };
+}
+
+/**
+ * Shows the runs whose leases have expired as lost. The result is only for readers: a loss is written by a process that has the
+ * schedule, because only that knows whether to retry. There may be no such process.
+ */
+export function showingLosses(before: ScheduleRecord, hasExpired: (run: Run) => boolean): ScheduleRecord {
+  let record: ScheduleRecord = { ...before, running: before.running.filter((run) => !hasExpired(run)) };
+  for (const run of before.running.filter(hasExpired))
+    record = reporting(record, { ...run, outcome: 'lost' }, 1);
+  return record;
 }
 
 /** Returns a record as the application sees it. */

@@ -106,7 +106,7 @@ export interface RunStatus<Time = Date> {
   readonly process?: string | undefined;
   /** When it started, by the clock of that process. */
   readonly startedAt?: Time | undefined;
-  /** When it ended, or was found to be lost. */
+  /** When it ended, or when a process that has the schedule found it to be lost. */
   readonly endedAt?: Time | undefined;
   /** `undefined` while it runs. */
   readonly outcome?: RunOutcome | undefined;
@@ -130,7 +130,7 @@ export interface ScheduleStatus {
   readonly lastRun: RunStatus | undefined;
   /** When the last successful run has ended. */
   readonly lastSuccessAt: Date | undefined;
-  /** The runs that have not ended. */
+  /** The runs that have not ended. One whose lease has expired is `lost` instead. */
   readonly running: readonly RunStatus[];
   /** The last ten outcomes, the newest first. */
   readonly recent: readonly RunStatus[];

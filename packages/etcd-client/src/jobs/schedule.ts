@@ -22,7 +22,7 @@ import { revisionIs } from '../keys/transaction.js';
 import { LocalQueues } from '../recipes/local-queues.js';
 import { type Lease, openLease } from '../recipes/session.js';
 import { Job } from './job.js';
-import { changeSchedule, recordsOf } from './schedule-control.js';
+import { changeSchedule, readForStatus, recordsOf } from './schedule-control.js';
 import { ScheduleMonitor } from './schedule-monitor.js';
 import {
   created,
@@ -38,6 +38,7 @@ import {
   removed,
   type ScheduleRecord,
   scheduleKeys,
+  startDelaysOf,
   started,
   statusOf,
   withoutExpired,
@@ -78,7 +79,7 @@ const sameNameAdvice = 'That is normal during a deploy. If these are two jobs, g
 const leaseMs = { least: 10_000, most: 300_000 };
 /** Longest wait for the watch to report a write, in milliseconds. */
 const echoMsMax = 1000;
-/** How long a run may hold up a later one without a warning, in milliseconds. */
+/** How long earlier runs may hold up a later one without a warning, in milliseconds. */
 const delayMsMax = 10_000;
 /** Difference of clocks that is reported, in milliseconds. */
 const skewMsMax = 60_000;
@@ -99,8 +100,8 @@ export class Scheduler implements Schedule {
   #forgetAuthorship: (() => void) | undefined;
   /** Whether the last record that this process has seen was that of a removal. That record expires. */
   #isRemoved = false;
-  /** What has been reported: the expression of another process that is in force, and the run that holds up later ones. */
-  readonly #reported: { timing?: string | undefined; runId?: string | undefined } = {};
+  /** What has been reported: the expression of another process that is in force, the run that holds up later ones, and a backlog. */
+  readonly #reported: { timing?: string | undefined; runId?: string | undefined; isBehind?: boolean } = {};
 
   constructor(
     connection: Connection,
@@ -123,7 +124,8 @@ export class Scheduler implements Schedule {
   }
 
   async status(options?: CallOptions): Promise<ScheduleStatus> {
-    return statusOf((await this.#records.get(this.#name, options))?.value ?? this.#missingRecord());
+    const record = await readForStatus(this.#job.connection, this.#name, options);
+    return statusOf(record ?? this.#missingRecord());
   }
 
   async trigger(options?: CallOptions): Promise<void> {
@@ -202,6 +204,7 @@ export class Scheduler implements Schedule {
     if (!this.#own.timetable.equals(record)) return void this.#warnOfTiming(record);
     this.#reported.timing = undefined;
     if (this.#holdsUpAtOf(record) <= nowMs) this.#warnOfDelay(record);
+    this.#checkBacklog(record);
     if (dueAtOf(record, this.#own) > nowMs) return undefined;
     return LocalQueues.of(connection).forEntry({ signal, timeoutMs: undefined }, async () => {
       // When many schedules are due at once, another process has taken most of them by now.
@@ -238,6 +241,20 @@ export class Scheduler implements Schedule {
     connection.settings.warn(
       `the run of ${subject} for ${timeOf(run.scheduledAt)} holds up later ones`,
       `it has not ended in ${run.process}. If it hangs, set runTimeoutMs. If runs may overlap, set overlap to "allowAll"`,
+    );
+  }
+
+  /** Warns once if a long delay still grows. The delay after an outage is long too, but shrinks with each run. */
+  #checkBacklog(record: ScheduleRecord): void {
+    const [newestMs, previousMs = 0] = startDelaysOf(record);
+    if (newestMs === undefined) return;
+    if (newestMs < delayMsMax / 2) this.#reported.isBehind = false;
+    if (this.#reported.isBehind || previousMs < delayMsMax || newestMs <= previousMs) return;
+    const { connection, subject } = this.#job;
+    this.#reported.isBehind = true;
+    connection.settings.warn(
+      `${subject} keeps falling behind, and is ${Math.round(newestMs / 1000)} s late`,
+      'its runs take longer than the time between them. Run it less often, or set overlap to "skip" or "allowAll"',
     );
   }
 

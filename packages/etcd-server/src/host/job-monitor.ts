@@ -37,8 +37,9 @@ interface ScheduleSummary {
   /** Whether its last run has failed or was lost. A pause ends that, so that it ends the alert. */
   readonly isFailing: boolean;
   readonly isPaused: boolean;
-  /** The process of its current run. */
-  readonly runsIn: string | undefined;
+  /** Its oldest current run. */
+  readonly run: { readonly id: string; readonly process: string } | undefined;
+  readonly modRevision: number;
 }
 
 /** Time after which a wait for a lock is mentioned, in milliseconds. */
@@ -109,7 +110,9 @@ export class JobMonitor {
 
   /** Returns the metrics of each schedule. If there are too many, those that fail or are overdue come first. */
   scheduleMetrics(nowMs: number): MetricValues {
-    const all = this.#schedules().filter(({ name }) => name.length <= metricsMax.nameLength);
+    const all = this.#schedules()
+      .filter(({ name }) => name.length <= metricsMax.nameLength)
+      .map((schedule) => this.#showingLoss(schedule));
     const isWell = ({ isFailing, lateFromMs }: ScheduleSummary) =>
       !isFailing && nowMs - lateFromMs <= patienceMs;
     const shown = all
@@ -129,12 +132,22 @@ export class JobMonitor {
     const nowMs = Date.now();
     const overdue = this.#schedules().find(({ lateFromMs }) => nowMs - lateFromMs > patienceMs);
     if (overdue === undefined) return;
-    const { name, lateFromMs, runsIn } = overdue;
-    const why = runsIn === undefined ? 'no process has started it' : `its run in ${runsIn} has not ended`;
+    const { name, lateFromMs, run } = this.#showingLoss(overdue);
+    const why = run === undefined ? 'no process has started it' : `its run in ${run.process} has not ended`;
     history.add(
       'scheduleOverdue',
       () => `the schedule "${name}" is ${formatDuration(nowMs - lateFromMs)} overdue: ${why}`,
     );
+  }
+
+  /** Treats a run whose lease has expired as lost. Its record says so only if another process has the schedule. */
+  #showingLoss(schedule: ScheduleSummary): ScheduleSummary {
+    const { name, run, modRevision, isPaused } = schedule;
+    const find = (key: string) => this.#store.machine.range({ key: Buffer.from(key), keysOnly: true }).kvs[0];
+    if (run === undefined || find(scheduleKeys.run + run.id) !== undefined) return schedule;
+    // The summary can be older than the end of the run.
+    if (find(scheduleKeys.record + name)?.modRevision !== modRevision) return schedule;
+    return { ...schedule, run: undefined, isFailing: !isPaused };
   }
 
   #schedules(): ScheduleSummary[] {
@@ -178,7 +191,7 @@ function sampleLock(lock: Lock, history: History, nowMs: number): void {
   else if (waitedMs > noticedMs || gaveUpAtMs.includes(nowMs)) history.add('lockAwaited', describe);
 }
 
-function scheduleOf({ key, value }: KeyValue): ScheduleSummary | undefined {
+function scheduleOf({ key, value, modRevision }: KeyValue): ScheduleSummary | undefined {
   if (value.length > recordBytesMax) return undefined;
   try {
     const record = recordFormat.decode(value);
@@ -192,7 +205,8 @@ function scheduleOf({ key, value }: KeyValue): ScheduleSummary | undefined {
       succeededAtMs: succeededAt,
       isFailing: !isPaused && lastRun !== undefined && lastRun.outcome !== 'succeeded',
       isPaused,
-      runsIn: running[0] && String(running[0].process),
+      run: running[0] && { id: String(running[0].id), process: String(running[0].process) },
+      modRevision,
     };
   } catch {
     // Another program has written the key.

@@ -10,7 +10,7 @@ const keysPerLeaseMax = 10;
 
 /** Reads the response to `GET /v1/jobs`. */
 export function* readJobs(machine: KvStateMachine): Steps<JobsDocument> {
-  const overview = new JobOverview();
+  const overview = new JobOverview(machine.revision);
   let bytes = 0;
   for (const keys of [keysIn(machine, keysWith(Buffer.from('synod/'))), lockKeys(machine)])
     for (const kv of keys) {
