@@ -6,6 +6,7 @@ import { unpack } from 'msgpackr';
 import { expect, it } from 'vitest';
 import { machine } from '../src/index.js';
 import { MachineState } from '../src/machine/machine-state.js';
+import { validateInputNow } from '../src/machine/validate-input.js';
 import { encode } from '../src/state/codec.js';
 import { copyPlain } from '../src/state/plain-data.js';
 import { copyReplica, replicas } from './support/replicas.js';
@@ -136,6 +137,50 @@ it('__proto__ leads from no container of the state to a prototype', () => {
     Object.values(state).filter((each) => Reflect.get(each, '__proto__') !== undefined),
   );
   expect(outcome).toMatchObject({ result: [[]] });
+});
+
+const dictionary = () => Object.create(null);
+const adviceOfMap = /without a prototype.*use a Map/;
+
+it.each<[string, (state: { object: Tree; list: unknown[]; map: Map<string, unknown> }) => unknown]>([
+  [
+    'in place of an object',
+    (state) => Object.assign(state, { object: Object.assign(dictionary(), state.object) }).object,
+  ],
+  ['in an array', ({ list }) => list.push(dictionary()) && list[0]],
+  ['in a Map', ({ map }) => map.set('k', dictionary()).get('k')],
+  ['in a new object', ({ list }) => list.push({ inner: dictionary() }) && Object(list[0]).inner],
+  ['as a prototype', ({ list }) => list.push(Object.create(dictionary())) && list[0]],
+])('Object.create(null) %s inherits nothing, and is refused', (_, store) => {
+  const inherited: unknown[] = [];
+  const outcome = run({ object: { a: {} }, list: [], map: new Map() }, (state) =>
+    inherited.push(Object(store(state)).constructor),
+  );
+  expect(inherited).toEqual([undefined]);
+  expect(outcome).toMatchObject({
+    error: { code: 'NOT_PLAIN_DATA', message: expect.stringMatching(adviceOfMap) },
+  });
+});
+
+it('Object.create(null) is refused in an initial or migrated state', () => {
+  expect(() => run(dictionary(), () => 0)).toThrow(adviceOfMap);
+  expect(() => run({ names: dictionary() }, () => 0)).toThrow(/initial\["names"\] is an object without/);
+  const previous = machine({ initial: {}, commands: {} });
+  const migrate = () => ({ names: dictionary() });
+  const { versions } = new MachineState(
+    machine({ version: 2, previous, initial: { names: {} }, migrate, commands: {} }),
+  );
+  expect(() => versions.migrate({}, 1, 2)).toThrow(adviceOfMap);
+});
+
+it('Object.create(null) is accepted in an input, which can be stored, and in a result', () => {
+  const keep = (state: { kept: object }, input: object) => {
+    state.kept = input;
+    return dictionary();
+  };
+  const { state, execute } = replicas(machine({ initial: { kept: {} }, commands: { keep } }));
+  execute('keep', validateInputNow({}, 'keep', Object.assign(dictionary(), { a: 1 })));
+  expect(state.read((all) => all)).toEqual({ kept: { a: 1 } });
 });
 
 const collections = () => ({

@@ -1,6 +1,6 @@
 /** The committed state of a machine, as the queries of this node's code see it. */
 import { describeAsyncValue } from '@synod/core/toolkit';
-import { copyPlain, PlainDataError } from '../state/plain-data.js';
+import { copyForState, copyPlain, PlainDataError } from '../state/plain-data.js';
 import { type ReadListener, Transaction } from '../state/transaction.js';
 import type { Machine } from './machine.js';
 import { ReplicatedMachine } from './replicated-machine.js';
@@ -13,7 +13,7 @@ export class MachineState {
 
   /** @throws PlainDataError when the initial state is not plain data. */
   constructor(machine: Machine<unknown, unknown>, committed = new ReplicatedMachine()) {
-    copyPlain(machine.initial, 'initial');
+    copyForState(machine.initial, 'initial');
     this.versions = new Versions(machine);
     this.committed = committed;
   }

@@ -1,7 +1,7 @@
 /** The versions of a machine that a node has, and the migration of the state from one to the next. */
 import { SynodError } from '@synod/core';
 import { describeAsyncValue } from '@synod/core/toolkit';
-import { copyPlain } from '../state/plain-data.js';
+import { copyForState, copyPlain } from '../state/plain-data.js';
 import type { Machine } from './machine.js';
 
 /** All versions that a node has, oldest first. */
@@ -52,7 +52,7 @@ export class Versions {
           code: 'MIGRATION_FAILED',
           message: `migrate of version ${version} did not return a plain object: it must return the new state`,
         });
-      migrated = copyPlain(next, `the state of version ${version}`) as Record<string, unknown>;
+      migrated = copyForState(next, `the state of version ${version}`) as Record<string, unknown>;
     }
     return migrated;
   }

@@ -10,7 +10,7 @@ import {
 } from '@synod/node/internal';
 import type { ApplicationOptions } from '@synod/node/system';
 import { type Machine, parseMachine } from '../machine/machine.js';
-import { copyPlain } from '../state/plain-data.js';
+import { copyForState } from '../state/plain-data.js';
 import { MachineNode } from './machine-node.js';
 import type { Node } from './node.js';
 
@@ -29,7 +29,7 @@ export async function openMachine<State, Commands>(
 ): Promise<Node<State, Commands>> {
   const settings = parseApplicationSettings(options, ['machine', 'monitoring']);
   const { machine, id, monitoring } = options;
-  copyPlain(parseMachine(machine).initial, 'initial');
+  copyForState(parseMachine(machine).initial, 'initial');
   const prepared = await prepareApplicationNode(options, settings, { machineKind: 'synod' }, signal);
   let node: MachineNode<State, Commands>;
   try {

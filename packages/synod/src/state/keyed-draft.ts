@@ -12,7 +12,7 @@ import {
   valueAt,
 } from './container.js';
 import { Draft, draftKey, draftMethod, draftOf, inherited, proxyTarget, shallowCopy } from './draft.js';
-import { checkKey, checkName, copyPlain, copyScalar, isSameValue } from './plain-data.js';
+import { checkKey, checkName, copyForState, copyScalar, isSameValue } from './plain-data.js';
 import type { Change } from './state-tree.js';
 import { Overlay } from './working-tree.js';
 
@@ -90,7 +90,7 @@ abstract class KeyedDraft extends Draft<Keyed> {
       const { key, value } = change;
       const mayStay = isContainer(value) && overlay.pending(key)?.appended === undefined;
       if (mayStay && this.storeInPlace(valueAt(this.base, key), value)) continue;
-      change.value = copyPlain(value, 'the state', this.depth, this.owner);
+      change.value = copyForState(value, 'the state', this.depth, this.owner);
       changes.push(change);
     }
     return changes;

@@ -5,7 +5,7 @@
  */
 import { startOf } from './container.js';
 import { Draft, draftKey, draftMethod, draftOf, inherited, proxyTarget, StateAccessError } from './draft.js';
-import { copyPlain } from './plain-data.js';
+import { copyForState } from './plain-data.js';
 import type { Change } from './state-tree.js';
 
 /**
@@ -131,7 +131,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
     if (this.#content !== undefined) return this.#changesTo(this.#content);
     const stored = (element: unknown) => {
       const value = element instanceof Inserted ? element.value : this.changedCopy(element);
-      return value === undefined ? element : copyPlain(value, 'the state', this.depth, this.owner);
+      return value === undefined ? element : copyForState(value, 'the state', this.depth, this.owner);
     };
     this.copies?.forEach(({ key }, original) => {
       if (this.changedCopy(original) !== undefined && this.#replaced?.has(Number(key)) !== true)
@@ -161,7 +161,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
       if (draft?.parent === this && !draft.isReused) {
         draft.isReused = true;
         elements.push(draft.container);
-      } else elements.push(copyPlain(element, 'the state', this.depth, this.owner));
+      } else elements.push(copyForState(element, 'the state', this.depth, this.owner));
     }
     const changes: Change[] = [];
     this.#addSplice(changes, this.#start, this.base.length, elements);
@@ -184,7 +184,7 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<object> 
 
   /** Returns the element to store for a value of the handler. */
   #insert(value: unknown): unknown {
-    if (typeof value !== 'object' || value === null) return copyPlain(value, 'a new element');
+    if (typeof value !== 'object' || value === null) return copyForState(value, 'a new element');
     const stored = this.owner.receive(value);
     return this.depth === undefined ? stored : new Inserted(stored);
   }

@@ -50,6 +50,23 @@ export function copyPlain(value: unknown, subject: string, depth = 0, listener?:
 }
 
 /**
+ * Like {@link copyPlain}, for a value that becomes a part of the state. Also refuses `Object.create(null)`: its copy would
+ * inherit `constructor`, through which code that is safe in plain JavaScript could change `Object.prototype`.
+ */
+export function copyForState(value: unknown, subject: string, depth = 0, listener?: CopyListener): unknown {
+  if (isScalar(value)) return copyScalar(value);
+  return copyPlain(value, subject, depth, {
+    copied(original, made) {
+      if (!inheritsFromObject(original))
+        throw new Refusal(
+          'is an object without a prototype, as from Object.create(null) or Object.groupBy(), and would gain one in the state: use a Map',
+        );
+      listener?.copied(original, made);
+    },
+  });
+}
+
+/**
  * Estimates the size of plain data in bytes, with the same result on every node. The encoded size is at most three
  * times this estimate.
  */
@@ -100,6 +117,12 @@ export function checkKey(key: unknown): Key {
 /** Returns whether objects with a prototype are plain. They can be of another realm, as in tests with Jest. */
 export function isPlainPrototype(prototype: object | null): boolean {
   return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+/** Returns whether an object inherits from the `Object.prototype` of any realm. */
+export function inheritsFromObject(value: object): boolean {
+  const prototype: object | null = Object.getPrototypeOf(value);
+  return prototype !== null && 'isPrototypeOf' in prototype;
 }
 
 function isScalar(value: unknown): value is Key {

@@ -8,7 +8,7 @@ import type { Container, Key, Keyed } from './container.js';
 import { type Draft, type DraftOwner, draftOf, type Place, StateAccessError } from './draft.js';
 import { CollectionDraft, ObjectDraft } from './keyed-draft.js';
 import { ListDraft } from './list-draft.js';
-import { isPlainPrototype } from './plain-data.js';
+import { inheritsFromObject, isPlainPrototype } from './plain-data.js';
 import type { Change } from './state-tree.js';
 import type { WorkingTree } from './working-tree.js';
 
@@ -134,9 +134,9 @@ export class Transaction implements DraftOwner {
 /** Number of drafts up to which a list is faster than a map. */
 const draftsListMax = 8;
 
-/** Returns whether a stored value needs a proxy. Instances of classes get none: they are refused at the end. */
+/** Returns whether a stored value needs a proxy. Instances of classes and objects without a prototype get none: they are refused at the end. */
 function isNewContainer(value: unknown): value is Container {
   if (typeof value !== 'object' || value === null || draftOf(value) !== undefined) return false;
   if (Array.isArray(value) || value instanceof Map || value instanceof Set) return true;
-  return isPlainPrototype(Object.getPrototypeOf(value));
+  return inheritsFromObject(value) && isPlainPrototype(Object.getPrototypeOf(value));
 }
