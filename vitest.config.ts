@@ -43,6 +43,7 @@ const countingTimers = [
   'apps/cluster/src/local/faulty-sockets.test.ts',
   'apps/dashboard/src/cluster/clients-panel.test.ts',
   'packages/etcd-client/test/progress.test.ts',
+  'packages/etcd-server/test/closing-writes.test.ts',
   'packages/etcd-server/test/jobs.test.ts',
   'packages/etcd-server/test/runs.test.ts',
 ];

@@ -170,7 +170,8 @@ export interface Client extends AsyncDisposable {
   /**
    * Removes all registrations, tells leaders and the owners of parts to stop, and lets the runs of schedules finish. When they
    * have, or the limit in `options` is near, it ends all watches and mirrors, and aborts the signals of all runs, locks and
-   * sessions. It keeps renewing them and waits for their holders, whose calls still work. Last, it revokes the sessions and
+   * sessions. It keeps renewing them and waits for their holders, whose calls still work. Then it lets the writes in flight
+   * finish, and refuses new ones with `CLOSED` and no effect. Last, it revokes the sessions, cancels reads and
    * disconnects, which takes at most three more seconds, or one second after the limit. `await using` calls it.
    *
    * @example
@@ -205,7 +206,8 @@ export function createClient(channels: readonly Channel[], options: ClientOption
   return {
     // The overloads only name the type that the format produces.
     keys: keys as Client['keys'],
-    txn: (transaction, given = {}) => transact(connection, transaction, given),
+    txn: (transaction, given = {}) =>
+      connection.shutdown.runWrite(() => transact(connection, transaction, given)),
     session: async (given = {}) =>
       await openLease(connection, 'the session', parseOptions(given, ['signal', 'timeoutMs', 'ttlMs'])),
     withLock: (name, work, given = {}) => withLock(connection, name, work, given),

@@ -50,7 +50,8 @@ const transferMs = 1500;
 /** Maximum time to wait until the peers have received the last messages and answers, in milliseconds. */
 const drainMs = 500;
 const waitingCheckMs = 500;
-const closingMsDefault = 15_000;
+/** Default time limit of `close` and `stop`, in milliseconds. */
+export const closingMsDefault = 15_000;
 /** Ticks after its time limit in which an attempt can still report its own error, which knows the effect. */
 const graceTicks = 3;
 const methods = { submit: 'submit', submitFreeing: 'submitFreeing' } as const;

@@ -1,4 +1,6 @@
 /** A cluster in one process: calls from any node, failures, reads and subscriptions. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { EngineKind } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { machine, type Node } from '../src/index.js';
@@ -197,3 +199,15 @@ it.each([true, false])('calls during close() complete or have no effect (leader:
   expect(await ends).toMatchObject(callers.map(() => ({ reason: { code: 'CLOSED', effect: 'none' } })));
   expect(await cluster.nodes.find((other) => other !== node)?.read((state) => state.total)).toBe(total);
 });
+
+it('close() lets a command finish that has to wait for a majority', async () => {
+  await using cluster = await openCluster(
+    machine({ initial: { total: 0 }, commands: { add: (state) => ++state.total } }),
+  );
+  const node = cluster.node('n1');
+  await Promise.all([cluster.stop('n2'), cluster.stop('n3')]);
+  const added = node.commands.add(undefined, { timeoutMs: 60_000 });
+  const restarted = sleep(3200).then(() => cluster.start('n2'));
+  const [total] = await Promise.all([added, node.close({ timeoutMs: 60_000 }), restarted]);
+  expect(total).toBe(1);
+}, 60_000);

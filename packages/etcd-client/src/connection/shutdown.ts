@@ -4,20 +4,22 @@
  * 1. No more runs of schedules start. Registrations are removed, and leaders and the owners of parts are told to stop.
  *    The runs that have started finish, and can use all of the client.
  * 2. All other signals are aborted, including those of runs if the limit is near. Watches end. Leases are still renewed.
- * 3. The work ends, and releases its locks. Then sessions are revoked. The work may have used them.
+ * 3. The work ends, and releases its locks. Then new writes are refused, and those in flight finish. Last, sessions are
+ *    revoked, because the work and the writes may have used them.
  * 4. All calls are cancelled, and the renewals end. A lock that is still held expires.
  */
 import { type Deferred, deferred, onAbort } from '@synod/core/toolkit';
 import { type CallOptions, parseOptions, Scope, waitAtMost } from '../cancellation.js';
-import { EtcdError } from '../errors.js';
+import { abortError, EtcdError } from '../errors.js';
 import type { ClientSettings } from './settings.js';
 
 /** Options of `close`. A lock whose work has not ended by the limit is not released, but expires after its `ttlMs`. */
 export interface CloseOptions {
   /**
-   * Maximum time to wait for the runs of schedules and the holders of locks, in milliseconds. Runs are told to stop when a fifth
-   * of it is left, but between 0.5 and 5 seconds. Default: no limit for runs and for the work of `lead` and `withLock`, and
-   * the client's `timeoutMs` for the `release` of other locks. After it, the store has half a second to confirm releases.
+   * Maximum time to wait for the runs of schedules, the holders of locks and the writes in flight, in milliseconds. Runs are told
+   * to stop when a fifth of it is left, but between 0.5 and 5 seconds. Default: no limit for runs and for the work of `lead` and
+   * `withLock`, and the client's `timeoutMs` for the `release` of other locks and for writes. After it, the store has half a
+   * second to confirm releases.
    */
   readonly timeoutMs?: number | undefined;
   /** Ends the wait as `timeoutMs` does. Runs are told to stop only then, and get half a second for it. */
@@ -63,6 +65,9 @@ export class Shutdown {
   /** Ends shortly before that. */
   readonly #patienceWithRuns = new Scope(this.#patience.signal);
   #hasLimit = false;
+  #writesInFlight = 0;
+  /** Present once new writes are refused. */
+  #writesEnded: Deferred<void> | undefined;
   #closed: Promise<void> | undefined;
 
   constructor(settings: ClientSettings) {
@@ -102,6 +107,17 @@ export class Shutdown {
     return addHolder(this.#holders, subject, isRunning);
   }
 
+  /** Runs a write of the application, which may consist of several calls, and makes step 3 wait for it. */
+  async runWrite<Value>(write: () => Promise<Value>): Promise<Value> {
+    if (this.#writesEnded !== undefined) throw abortError(this.begun);
+    this.#writesInFlight++;
+    try {
+      return await write();
+    } finally {
+      this.#endWrite();
+    }
+  }
+
   /** Makes step 4 wait a short time for calls that release something in the store. Returns the same promise. */
   waitForCleanUp<Value>(cleanUp: Promise<Value>): Promise<Value> {
     const settled: Promise<unknown> = cleanUp.catch(() => {}).then(() => this.#cleanUps.delete(settled));
@@ -124,6 +140,7 @@ export class Shutdown {
         `close() has not released ${describeAll([...this.#holders])}`,
         `its work may still run, so it is left to expire. ${this.#hasLimit ? 'Give close() more time, or stop the work sooner' : 'Call release() before close(), or use withLock'}`,
       );
+    await this.#finishWrites();
     this.#steps.workEnded.end(this.begun.reason);
     const cleanedUp = Promise.all(this.#cleanUps);
     await waitAtMost(cleanUpMs.most - cleanUpMs.afterLimit, signal, cleanedUp);
@@ -147,6 +164,18 @@ export class Shutdown {
     this.#steps.begun.end(this.requested.reason);
     // Even after the limit, so that a run that stops at once is recorded as failed, and need not be found to be lost.
     await waitAtMost(notice.leastMs, undefined, endOf(this.#holders));
+  }
+
+  async #finishWrites(): Promise<void> {
+    this.#writesEnded = deferred();
+    if (this.#writesInFlight === 0) return;
+    const limitMs = this.#hasLimit ? Number.POSITIVE_INFINITY : this.#settings.timeoutMs;
+    await waitAtMost(limitMs, this.#patience.signal, this.#writesEnded.promise);
+  }
+
+  #endWrite(): void {
+    this.#writesInFlight--;
+    if (this.#writesInFlight === 0) this.#writesEnded?.resolve();
   }
 }
 

@@ -159,7 +159,11 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
     return kvs[0] && (await this.#entryOf(kvs[0], deadline));
   }
 
-  async put(key: string, value: unknown, options: PutOptions = {}): Promise<number> {
+  put(key: string, value: unknown, options: PutOptions = {}): Promise<number> {
+    return this.#connection.shutdown.runWrite(() => this.#put(key, value, options));
+  }
+
+  async #put(key: string, value: unknown, options: PutOptions): Promise<number> {
     const { session, when, ttlMs, signal, timeoutMs } = parseOptions(options, putOptions);
     const write = this.putting(key, value, { session, ttlMs });
     if (ttlMs !== undefined) {
@@ -176,24 +180,34 @@ export class PrefixKeys<Value> implements Keys<Value, unknown> {
   }
 
   async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
-    const { responses } = await this.#writeIf(
-      this.deleting(key).request,
-      key,
-      parseOptions(options, writeOptions),
-    );
-    return responses[0]?.responseDeleteRange?.deleted === 1;
+    return (await this.#delete(this.deleting(key).request, key, options)) === 1;
   }
 
   async clear(options: WriteOptions = {}): Promise<number> {
-    const request = { requestDeleteRange: this.#prefix.range };
-    const { responses } = await this.#writeIf(request, '', parseOptions(options, writeOptions));
+    return await this.#delete({ requestDeleteRange: this.#prefix.range }, '', options);
+  }
+
+  /** Returns the number of deleted keys. */
+  async #delete(request: Operation['request'], key: string, options: WriteOptions): Promise<number> {
+    parseOptions(options, writeOptions);
+    const { responses } = await this.#connection.shutdown.runWrite(() =>
+      this.#writeIf(request, key, options),
+    );
     return responses[0]?.responseDeleteRange?.deleted ?? 0;
   }
 
-  async update(
+  update(
     name: string,
     change: (old: Value | undefined) => unknown,
     options: PutOptions = {},
+  ): Promise<Entry<Value>> {
+    return this.#connection.shutdown.runWrite(() => this.#update(name, change, options));
+  }
+
+  async #update(
+    name: string,
+    change: (old: Value | undefined) => unknown,
+    options: PutOptions,
   ): Promise<Entry<Value>> {
     const {
       timeoutMs = this.#connection.settings.timeoutMs,

@@ -14,6 +14,7 @@ import {
 } from '@synod/node';
 import {
   closePlatform,
+  closingMsDefault,
   type InternalNode,
   type InternalNodeOptions,
   limitCall,
@@ -41,6 +42,9 @@ export interface NodeParts<State, Commands> extends Pick<LeaderParts, 'timeOfDay
   readonly monitoring?: MonitoringOptions | undefined;
   readonly node: Omit<InternalNodeOptions<unknown>, 'machine' | 'evaluate'>;
 }
+
+/** The part of the limit of `close` that is kept for the last snapshot and for closing the files. */
+const closingReserve = { share: 1 / 3, mostMs: 5000 };
 
 /** Implements {@link Node}. */
 export class MachineNode<State, Commands> implements Node<State, Commands> {
@@ -192,19 +196,21 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
     });
 
   async close(options?: Limits): Promise<void> {
-    const limit = parseCloseOptions(options);
+    const { timeoutMs = closingMsDefault, signal } = parseCloseOptions(options);
     const node = this.#opened();
+    const reserveMs = Math.min(closingReserve.share * timeoutMs, closingReserve.mostMs);
+    const callsEndMs = node.platform.clock.now() + timeoutMs - reserveMs;
     // Before the leadership is transferred, so that the tasks are told before their successors start.
     this.#closing.abort();
     this.#tasks?.stopTicks();
     const drain = async () => {
-      await this.#calls.drain();
+      await this.#calls.drain(callsEndMs);
       // For a backup from the directory. Later entries are not in the snapshot, so nobody may see their effects here.
       const saved = node.takeSnapshot();
       this.#end(new ClosedError(`node ${this.id}`));
       await saved;
     };
-    await node.close({ drain, ...limit }).catch((error: unknown) => {
+    await node.close({ drain, timeoutMs, signal }).catch((error: unknown) => {
       this.stop().catch(() => undefined);
       throw error;
     });

@@ -126,11 +126,12 @@ export interface Node<State, Commands> extends ApplicationNode {
   whileLeading(task: LeaderTask): () => void;
 
   /**
-   * Transfers the leadership to another node if this one leads, waits up to 1.5 seconds for open calls, and closes the
+   * Transfers the leadership to another node if this one leads, lets the commands in flight finish, and closes the
    * node. A call that is made meanwhile is completed, or refused with the code `CLOSED` and no effect. Calls that the
    * cluster has not answered in time are rejected, and the error's `effect` says whether they may still take effect.
    *
-   * @param options - Time limit, by default 15 seconds, and signal.
+   * @param options - Time limit, by default 15 seconds, and signal. The wait for commands ends when a third of the limit is
+   * left, but at most 5 seconds before it.
    * @throws SynodError `ABORTED`, or `TIMED_OUT`, as when the disk hangs for that long. The node is then stopped.
    * Call again to wait until its directory is free.
    */

@@ -68,9 +68,8 @@ const openAgainMs = 500;
 /** Number of checks without any answer after which the calls are sent to the same leader again. It doubles each time. */
 const silentChecksMin = 20;
 const silentChecksMax = 160;
-/** Maximum times for which a closing node still accepts calls, and then waits for them, in milliseconds. */
+/** Maximum time for which a closing node still accepts calls, in milliseconds. */
 const acceptingMs = 250;
-const finishingMs = 1250;
 
 /** The open calls of one node. */
 export class OpenCalls {
@@ -192,11 +191,16 @@ export class OpenCalls {
     else call?.resolve(copyPlain(outcome.result, 'the result'));
   };
 
-  /** Waits for the open calls. New calls are accepted only at first, so that all accepted calls have time to finish. */
-  async drain(): Promise<void> {
-    await this.#idle(acceptingMs);
+  /**
+   * Waits for the open calls. New calls are accepted only at first, so that all accepted calls have time to finish.
+   *
+   * @param endMs - The time of the node's clock at which the wait ends.
+   */
+  async drain(endMs: number): Promise<void> {
+    const remainingMs = () => Math.max(0, endMs - this.#parts.clock.now());
+    await this.#idle(Math.min(acceptingMs, remainingMs() / 2));
     this.#refusal ??= new ClosedError(`node ${this.#parts.id}`);
-    await this.#idle(finishingMs);
+    await this.#idle(remainingMs());
   }
 
   /** Waits until no call is open, or for the given time. */
