@@ -64,6 +64,28 @@ describe('a snapshot of the local state machine', () => {
     await node.stop();
   });
 
+  it('is written faster than the log grows, if each of its writes waits for a large save', async () => {
+    const stateBytes = 8_000_000;
+    const { node, storage } = await openSolo({ counter: new Counter(stateBytes) });
+    const begin = storage.beginSnapshot.bind(storage);
+    let loggedBytes = 0;
+    storage.beginSnapshot = async (meta) => {
+      const writer = await begin(meta);
+      const write = writer.write.bind(writer);
+      writer.write = async (slice) => {
+        await node.propose(new Uint8Array(500_000));
+        loggedBytes += 500_000;
+        await write(slice);
+      };
+      return writer;
+    };
+    await node.propose(add(1));
+    await node.takeSnapshot();
+    expect(node.metrics().snapshotsSaved).toBe(1);
+    expect(loggedBytes).toBeLessThan(stateBytes / 2);
+    await node.stop();
+  });
+
   it('that became due during the previous one is taken without a further command', async () => {
     const { node, tick } = await openSolo({
       counter: new Counter(1_000_000),

@@ -45,6 +45,23 @@ describe('a snapshot', () => {
     },
   );
 
+  it('stores a large slice with one write, also between partial chunks', async () => {
+    const disk = newDrive();
+    const storage = await openOn(disk, { snapshotChunkBytes: 100_001 });
+    const bytes = content(2_200_000);
+    const writer = await storage.beginSnapshot(snapshotMeta({ index: 5, term: 1 }));
+    await writer.write(bytes.subarray(0, 300));
+    // The slice, the last chunk, the trailer, and the mark of the closed log.
+    disk.failFrom('write', 5, 'EIO');
+    await writer.write(bytes.subarray(300));
+    await writer.commit();
+    const reader = await storage.openSnapshot();
+    const stored = await reader?.read(0, bytes.length);
+    expect(stored && Buffer.compare(stored, bytes)).toBe(0);
+    await reader?.close();
+    await storage.close();
+  });
+
   it('is invisible before it is committed, and leaves no files if it is aborted', async () => {
     const disk = newDrive();
     const storage = await openOn(disk, small);

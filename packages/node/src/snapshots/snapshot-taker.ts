@@ -49,6 +49,11 @@ const retryableCodes: readonly string[] = ['SNAPSHOT_FAILED', 'STATE_MACHINE_FAI
  */
 const sliceBytes = 64 * 1024;
 const sliceBytesMax = 1024 * 1024;
+/**
+ * A snapshot should be written `factor` times as fast as the log grows, because until it is complete, the log and the old
+ * state stay in memory. Each slice waits for a save of the log, so a snapshot that is behind uses slices of up to `bytesMax`.
+ */
+const catchingUp = { factor: 4, bytesMax: 8 * 1024 * 1024 };
 /** Small pieces tend to be encoded record by record, which would take 100 ms for a slice of the maximum size. */
 const smallPieceBytesPerTurn = 256 * 1024;
 
@@ -299,7 +304,7 @@ export class SnapshotTaker {
       for (const piece of pieces) {
         for (let start = 0; start < piece.length && this.#abandoned === undefined; start += sliceBytes) {
           slice.raw(piece.subarray(start, start + sliceBytes));
-          if (slice.length >= Math.min(Math.max(sliceBytes, bytes / 8), sliceBytesMax)) await flush();
+          if (slice.length >= this.#nextSliceBytes()) await flush();
         }
         if (piece.length < sliceBytes / 2) smallBytes += piece.length;
         if (smallBytes >= smallPieceBytesPerTurn) await pause();
@@ -311,5 +316,12 @@ export class SnapshotTaker {
       throw cause;
     }
     return bytes;
+  }
+
+  #nextSliceBytes(): number {
+    const usualBytes = Math.min(Math.max(sliceBytes, this.#writtenBytes / 8), sliceBytesMax);
+    const loggedBytes = this.#deps.applied.total.bytes - this.#begunAt.bytes;
+    const behindBytes = catchingUp.factor * loggedBytes - this.#writtenBytes;
+    return Math.max(usualBytes, Math.min(behindBytes, catchingUp.bytesMax));
   }
 }

@@ -50,6 +50,8 @@ export class SnapshotFileWriter implements SnapshotWriter {
   readonly #init: SnapshotFileWriterInit;
   readonly #headerBytes: Uint8Array;
   readonly #chunk: ByteWriter;
+  /** The complete chunks that are not written yet. */
+  readonly #unwritten = new ByteWriter();
   #position = 0;
   #syncedPosition = 0;
   #bytesTotal = 0;
@@ -67,13 +69,16 @@ export class SnapshotFileWriter implements SnapshotWriter {
 
   write(chunk: Uint8Array): Promise<void> {
     return this.#runExclusively('writing a snapshot', async () => {
+      // Each write takes turns with the saves of the log. Short ones delay it least, but would starve a large slice.
+      const isOneWrite = chunk.length >= unsyncedBytesMax;
       let written = 0;
       while (written < chunk.length) {
         const part = chunk.subarray(written, written + this.#init.header.chunkBytes - this.#inChunk);
         this.#chunk.raw(part);
         this.#inChunk += part.length;
         written += part.length;
-        if (this.#inChunk === this.#init.header.chunkBytes) await this.#endChunk();
+        if (this.#inChunk === this.#init.header.chunkBytes) this.#endChunk();
+        if (!isOneWrite || written === chunk.length) await this.#flush();
       }
     });
   }
@@ -81,7 +86,8 @@ export class SnapshotFileWriter implements SnapshotWriter {
   async commit(): Promise<void> {
     const { file, publish } = this.#init;
     await this.#runExclusively('completing a snapshot', async () => {
-      if (this.#inChunk > 0) await this.#endChunk();
+      if (this.#inChunk > 0) this.#endChunk();
+      await this.#flush();
       this.#chunk.clear();
       beginFrame(this.#chunk);
       writeTrailer(this.#chunk, this.#bytesTotal);
@@ -136,12 +142,18 @@ export class SnapshotFileWriter implements SnapshotWriter {
     this.#chunk.u8(chunkMark);
   }
 
-  async #endChunk(): Promise<void> {
+  #endChunk(): void {
     endFrame(this.#chunk, 0, chunkSalt(this.#headerBytes, this.#chunks));
-    await this.#put(this.#chunk.view());
+    this.#unwritten.raw(this.#chunk.view());
     this.#bytesTotal += this.#inChunk;
     this.#chunks++;
     this.#beginChunk();
+  }
+
+  async #flush(): Promise<void> {
+    if (this.#unwritten.length === 0) return;
+    await this.#put(this.#unwritten.view());
+    this.#unwritten.clear();
     if (this.#position - this.#syncedPosition < unsyncedBytesMax) return;
     await this.#init.file.dataSync();
     this.#syncedPosition = this.#position;
