@@ -7,11 +7,12 @@ import {
   cleanUp,
   isAlive,
   reservePorts,
+  Subprocess,
   temporaryDirectory,
   waitFor,
 } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { ClusterProcess, Program, runSynod } from './cluster-process.js';
+import { ClusterProcess, Program, runSynod, synodFile } from './cluster-process.js';
 
 afterEach(cleanUp);
 
@@ -220,6 +221,29 @@ describe('the demo', () => {
       /dropped +[1-9].* corrupted ([1-9]\d*)\nreceived .* each once and in order +\(\1 caught by checksum, [1-9]\d* sent again/,
     );
     expect(await fs.readdir(temporary)).toEqual([]);
+  });
+
+  it('continues after a slow start, except with --smoke', async () => {
+    const preload = new URL('./slow-start.mjs', import.meta.url).href;
+    const command = [
+      process.execPath,
+      '--import',
+      preload,
+      synodFile,
+      'demo',
+      '--nodes=1',
+      '--workers=1',
+    ] as const;
+    const smoke = await new Subprocess([...command, ...(await portOption()), '--smoke']).ended;
+    expect(smoke.code).not.toBe(0);
+    expect(smoke.stderr).toContain('no leader within');
+
+    const data = await temporaryDirectory('demo');
+    const demo = new Subprocess([...command, ...(await portOption()), '--data', data]);
+    await demo.printed(/no leader within.*the workers did not/s);
+    const [, url] = await demo.printed(/dashboard +(http\S+)/);
+    const cluster = async () => (await fetch(`${url}/v1/cluster`)).json();
+    await expect.poll(cluster, { timeout: 60_000 }).toMatchObject({ workers: { leader: { id: 'w1' } } });
   });
 
   it('keeps its data in the directory given with --data, and can be started again', async () => {

@@ -122,7 +122,7 @@ export interface WorkersDocument {
   readonly schedule: string;
   readonly share: string;
   readonly workers: readonly WorkerDocument[];
-  /** The worker that leads, with its fencing token. */
+  /** The worker that leads, with its fencing token. Absent if it is down, or its lease has expired. */
   readonly leader?: { readonly id: string; readonly token: number } | undefined;
   /** How often the schedule has run. */
   readonly runs: number;
@@ -149,7 +149,7 @@ export interface WorkerDocument {
   readonly process: ProcessDocument;
   /** Its entries in the registry. After a restart, that of the killed process remains until its lease expires. */
   readonly addresses: readonly string[];
-  /** Number of the share's parts on which it was the last to work. */
+  /** Number of the share's parts that it holds: none if it is down, or its lease has expired. */
   readonly parts: number;
   /** Number of the recent requests that it has answered. */
   readonly requests: number;

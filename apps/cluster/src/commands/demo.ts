@@ -4,7 +4,7 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvariantViolation } from '@synod/core';
-import { invariant } from '@synod/core/toolkit';
+import { describeThrown, invariant } from '@synod/core/toolkit';
 import { formatAmount, noticeInLine } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { RestClient } from '../api/rest-client.js';
@@ -29,6 +29,9 @@ interface DemoFlags extends Omit<ClusterFlags, 'data'> {
   readonly bare?: boolean;
   readonly smoke?: boolean;
 }
+
+/** Called when a step of the start has failed or is overdue. The demo continues unless it throws. */
+type OnDelay = (error: unknown) => void;
 
 const leaderTimeoutMs = 20_000;
 const workersTimeoutMs = 60_000;
@@ -80,12 +83,18 @@ async function runDemo(flags: DemoFlags): Promise<void> {
   try {
     const cluster = await startCluster(all);
     printNotices(cluster.gateway.events, 'gateway');
+    let isStopping = false;
+    const onDelay: OnDelay = (error) => {
+      if (flags.smoke || isStopping || error instanceof InvariantViolation) throw error;
+      process.stderr.write(`${describeThrown(error)}\nThe demo continues at ${cluster.gateway.url}\n`);
+    };
     try {
-      const result = await Promise.race([show(cluster, flags), requested]);
+      const result = await Promise.race([show(cluster, flags, onDelay), requested]);
       if (result === undefined || flags.smoke === true) return;
       printUsage(cluster, flags);
       await requested;
     } finally {
+      isStopping = true;
       await cluster.stop();
     }
   } finally {
@@ -108,17 +117,17 @@ function startCluster(flags: ClusterFlags): Promise<LocalCluster> {
   });
 }
 
-async function show(cluster: LocalCluster, { bare, smoke }: DemoFlags): Promise<'shown'> {
+async function show(cluster: LocalCluster, { bare, smoke }: DemoFlags, onDelay: OnDelay): Promise<'shown'> {
   const { identity, gateway, workers } = cluster;
   printLine(
     `starting ${formatAmount(identity.nodes.length, 'node')} of ${identity.cluster}, each in its own process (${identity.nodes.join(', ')})`,
   );
-  const leader = await waitForLeader(cluster);
+  const leader = await waitForLeader(cluster, onDelay);
   printStep('elected', `${leader} is leader in ${formatTerm(identity.engine, gateway.directory.term)}`);
-  if (smoke || !bare) await showStore(cluster);
+  if (smoke || !bare) await showStore(cluster).catch(onDelay);
   if (workers === undefined) return 'shown';
-  const before = await startWorkers(workers);
-  if (!smoke) return 'shown';
+  const before = await startWorkers(workers).catch(onDelay);
+  if (!smoke || before === undefined) return 'shown';
   printWorkers(before);
   if (workers.all.size > 1) await showFailover(workers, before);
   await showDelivery(workers);
@@ -126,13 +135,13 @@ async function show(cluster: LocalCluster, { bare, smoke }: DemoFlags): Promise<
 }
 
 /**
- * Waits until the cluster has a leader.
+ * Waits until the cluster has a leader, and calls `onDelay` each time that it is overdue.
  *
- * @throws SynodError `NO_LEADER` when there is no leader in time, or too few nodes are left to elect one.
+ * @throws SynodError `NO_LEADER` when too few nodes are left to elect a leader.
  */
-async function waitForLeader(cluster: LocalCluster): Promise<string> {
+async function waitForLeader(cluster: LocalCluster, onDelay: OnDelay): Promise<string> {
   const { directory } = cluster.gateway;
-  const startMs = performance.now();
+  let startMs = performance.now();
   let deadline = startMs + leaderTimeoutMs;
   for (;;) {
     // On a busy machine, loading the program can take longer than the election.
@@ -147,10 +156,10 @@ async function waitForLeader(cluster: LocalCluster): Promise<string> {
       const reasons = directory
         .nodes()
         .map(({ id, reason, status }) => `${id}: ${reason ?? status?.engine?.explanation ?? 'running'}`);
-      throw failure(
-        'NO_LEADER',
-        `no leader within ${leaderTimeoutMs / 1_000} s (${reasons.join('; ')}): use --verbose to see the output of the nodes`,
-      );
+      const message = `no leader within ${leaderTimeoutMs / 1_000} s (${reasons.join('; ')}): use --verbose to see the output of the nodes`;
+      onDelay(failure('NO_LEADER', message));
+      startMs = performance.now();
+      deadline = startMs + leaderTimeoutMs;
     }
     await sleep(20);
   }

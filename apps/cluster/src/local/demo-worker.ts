@@ -6,7 +6,7 @@
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { connect, type Ownership } from '@synod/etcd-client';
+import { connect, type Lock, type Ownership } from '@synod/etcd-client';
 import type { NodeReport } from './node-process.js';
 import { ResultSender } from './result-sender.js';
 import {
@@ -37,6 +37,9 @@ process.on('message', (faults: WorkerFaults) => {
   delayMs = faults.delayMs;
 });
 
+let leaderToken: number | undefined;
+const openMailboxes = new Set<string>();
+
 const results = new ResultSender(resultPort);
 const server = createServer((_request, response) => setTimeout(answer, workMs + delayMs, response));
 server.listen(0, '127.0.0.1');
@@ -46,7 +49,7 @@ const instance = { address: `127.0.0.1:${(server.address() as AddressInfo).port}
 Promise.all([
   // The limit is long, because a worker may be restarted while the store has no majority.
   client.register(demoNames.service, instance, { ttlMs, timeoutMs: 3_600_000 }),
-  client.lead(demoNames.election, ({ signal }) => once(signal, 'abort'), { ttlMs, value: id }),
+  client.lead(demoNames.election, coordinate, { ttlMs, value: id }),
   client.schedule(demoNames.schedule, '*/2 * * * * *', countRun, { ttlMs, processName: id }),
   client.share(demoNames.share, mailboxes, openMailbox, { ttlMs, processName: id }),
 ]).catch(({ message }: Error) => process.send?.({ type: 'failed', message } satisfies NodeReport, stop));
@@ -58,6 +61,15 @@ function answer(response: ServerResponse): void {
   else response.writeHead(202).end(JSON.stringify({ id, sender } satisfies WorkerReceipt));
 }
 
+/** Leads until the leadership is lost. */
+async function coordinate({ signal, token }: Lock): Promise<void> {
+  leaderToken = token;
+  reportHoldings();
+  if (!signal.aborted) await once(signal, 'abort');
+  leaderToken = undefined;
+  reportHoldings();
+}
+
 /** Counts the runs. The guard makes the store refuse the write of a worker that was taken for dead. */
 async function countRun({ signal, guard }: Ownership): Promise<void> {
   await client
@@ -65,7 +77,17 @@ async function countRun({ signal, guard }: Ownership): Promise<void> {
     .update('runs', (runs) => Number(runs ?? 0) + 1, { when: [guard], signal });
 }
 
-/** Writes down who reads a mailbox now. */
+/** Writes down who reads a mailbox now, and keeps it open until it is lost. */
 async function openMailbox(mailbox: string, { signal, guard }: Ownership): Promise<void> {
   await client.keys(`${demoNames.share}/`).put(mailbox, id, { when: [guard], signal });
+  openMailboxes.add(mailbox);
+  reportHoldings();
+  if (!signal.aborted) await once(signal, 'abort');
+  openMailboxes.delete(mailbox);
+  reportHoldings();
+}
+
+function reportHoldings(): void {
+  const report: NodeReport = { type: 'holding', token: leaderToken, parts: openMailboxes.size };
+  process.send?.(report, () => {});
 }

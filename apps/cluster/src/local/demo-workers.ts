@@ -1,7 +1,8 @@
 /**
  * Runs the workers of the demo, and acts as their customer: it follows the registry and the election, sends requests
  * through the balancer, and receives their results over UDP. It finds the workers only through the store, so the dashboard
- * shows what an application sees.
+ * shows what an application sees. But a store without a quorum cannot report that leases have expired, so a worker counts
+ * as a holder only while it says so too.
  */
 import { fileURLToPath } from 'node:url';
 import { type Client, connect, type DiscoveredInstance, type Leader } from '@synod/etcd-client';
@@ -25,8 +26,6 @@ export class DemoWorkers {
   #instances: readonly DiscoveredInstance[] = [];
   #leader: Leader | undefined;
   #runs = 0;
-  /** The worker that reads each mailbox. */
-  readonly #readers = new Map<string, unknown>();
 
   /** @param endpoints - Client URLs of the nodes. */
   constructor(ids: readonly string[], endpoints: readonly string[], security: ClientSecurity) {
@@ -53,7 +52,7 @@ export class DemoWorkers {
   start(): void {
     for (const worker of this.all.values()) worker.process.start();
     this.setFaults(this.#faults);
-    const { service, election, schedule, share } = demoNames;
+    const { service, election, schedule } = demoNames;
     void follow(this.#client.discover(service), (instances) => {
       this.#instances = instances;
       // After an outage of the store, all leases can expire although the workers still answer.
@@ -65,9 +64,6 @@ export class DemoWorkers {
     });
     void follow(this.#client.keys(`${schedule}/`).watch(), ({ changes: [change] }) => {
       if (change?.type === 'put') this.#runs = Number(change.value);
-    });
-    void follow(this.#client.keys(`${share}/`).watch(), ({ changes: [change] }) => {
-      if (change?.type === 'put') this.#readers.set(change.key, change.value);
     });
   }
 
@@ -93,15 +89,14 @@ export class DemoWorkers {
       id,
       process: worker.process.document(),
       results: worker.results.document(),
-      addresses: this.#instances.filter(({ metadata }) => metadata?.id === id).map(({ address }) => address),
+      addresses: this.#addressesOf(id),
       ...this.#traffic.recentOf(id),
-      parts: [...this.#readers.values()].filter((reader) => reader === id).length,
+      parts: this.#addressesOf(id).length === 0 ? 0 : (worker.process.holdings?.parts ?? 0),
     }));
-    const leader = this.#leader && { id: this.#leader.value, token: this.#leader.token };
     return {
       ...demoNames,
       workers,
-      leader,
+      leader: this.#confirmedLeader(),
       runs: this.#runs,
       balancing: this.#traffic.balancing,
       requests: this.#traffic.requests,
@@ -114,6 +109,16 @@ export class DemoWorkers {
     this.#traffic.stop();
     await Promise.all([this.#client.close(), ...[...this.all.values()].map(({ process }) => process.stop())]);
     for (const { results } of this.all.values()) results.close();
+  }
+
+  #addressesOf(id: string): readonly string[] {
+    return this.#instances.filter(({ metadata }) => metadata?.id === id).map(({ address }) => address);
+  }
+
+  #confirmedLeader(): WorkersDocument['leader'] {
+    if (this.#leader === undefined) return undefined;
+    const { value: id, token } = this.#leader;
+    return this.all.get(id)?.process.holdings?.token === token ? { id, token } : undefined;
   }
 }
 

@@ -7,12 +7,14 @@ import { createInterface } from 'node:readline';
 import type { NodeId } from '@synod/core';
 import type { ProcessDocument } from '@synod/telemetry';
 import type { NodeFaults } from './node-faults.js';
-import type { WorkerFaults } from './worker-settings.js';
+import type { WorkerFaults, WorkerHoldings } from './worker-settings.js';
 
 /** Messages that a node's process sends to its parent over the IPC channel. */
 export type NodeReport =
   /** Clients and peers can connect. */
   | { readonly type: 'listening' }
+  /** A worker has gained or lost something. */
+  | ({ readonly type: 'holding' } & WorkerHoldings)
   /** The node is exiting because of an error. */
   | { readonly type: 'failed'; readonly message: string };
 
@@ -43,6 +45,7 @@ export class NodeProcess {
   #exit: ProcessDocument['exit'];
   #isStopRequested = false;
   #isPaused = false;
+  #holdings: WorkerHoldings | undefined;
 
   /**
    * @param programArguments - Program and arguments for `node`, such as `dist/main.js node --id n1 …`.
@@ -68,6 +71,11 @@ export class NodeProcess {
   /** Returns whether {@link setPaused} has paused the process. */
   get isPaused(): boolean {
     return this.#isPaused;
+  }
+
+  /** Returns what the running process of a worker has last reported. */
+  get holdings(): WorkerHoldings | undefined {
+    return this.#holdings;
   }
 
   /** Returns the state of the process. */
@@ -99,8 +107,10 @@ export class NodeProcess {
     }
     let failure: string | undefined;
     child.on('message', (report: NodeReport) => {
+      if (this.#child !== child) return;
       if (report.type === 'failed') failure = report.message;
-      else if (this.#child === child) this.#state = 'running';
+      else if (report.type === 'holding') this.#holdings = report;
+      else this.#state = 'running';
     });
     this.#exited = new Promise<NonNullable<ProcessDocument['exit']>>((resolve) => {
       child.on('error', ({ message }) => resolve({ message }));
@@ -110,6 +120,7 @@ export class NodeProcess {
       });
     }).then((exit) => {
       this.#child = undefined;
+      this.#holdings = undefined;
       this.#isPaused = false;
       this.#state = 'stopped';
       this.#exit = exit;

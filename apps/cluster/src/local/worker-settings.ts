@@ -18,6 +18,14 @@ export interface WorkerFaults {
   readonly delayMs: number;
 }
 
+/** What a worker holds. It gives up all of it when it cannot renew its lease. */
+export interface WorkerHoldings {
+  /** Its fencing token, while it leads. */
+  readonly token: number | undefined;
+  /** Number of the share's parts. */
+  readonly parts: number;
+}
+
 /** Passed to a worker as JSON in the environment variable `SYNOD_WORKER`, because arguments are visible to other users. */
 export interface WorkerSettings {
   readonly id: string;
