@@ -4,7 +4,7 @@ settings:
   autoInstallPeers: true
   excludeLinksFromLockfile: false
 
-pnpmfileChecksum: sha256-U6Niu2IODYx03r6rl+P5NO2JzkAJnwTIiFGQJKrYOxw=
+pnpmfileChecksum: sha256-Cx0QO+2qPnAKYMCTJjMKPtXoo8eigihSjhVvOfaX8M8=
 
 importers:
 

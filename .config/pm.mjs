@@ -149,7 +149,7 @@ export function exitCode(child) {
 
 /**
  * Returns the environment without the npm settings that `npm run` adds, because pnpm would use them as its own. Adds the
- * version of Node.js, on which the cached results of turbo depend.
+ * version of Node.js and the address of the repository, on which the cached results of turbo depend.
  */
 export function cleanEnvironment() {
   const kept =
@@ -160,10 +160,21 @@ export function cleanEnvironment() {
   }
   delete environment.pnpm_config_verify_deps_before_run;
   environment.SYNOD_NODE_VERSION = process.versions.node;
+  environment.SYNOD_REPOSITORY = repositorySite() || '';
   environment.TURBO_TELEMETRY_DISABLED = '1';
   environment.DO_NOT_TRACK = '1';
   environment.npm_config_update_notifier = 'false';
   return environment;
+}
+
+/** Returns the address of the repository, from GitHub Actions or the remote `origin`; `undefined` if it has none. */
+export function repositorySite() {
+  const { GITHUB_SERVER_URL, GITHUB_REPOSITORY } = process.env;
+  if (GITHUB_SERVER_URL && GITHUB_REPOSITORY) return `${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}`;
+  const remote =
+    spawnSync('git', ['remote', 'get-url', 'origin'], { cwd: root, encoding: 'utf8' }).stdout || '';
+  const match = /^(?:(?:https|ssh):\/\/(?:[^@/]+@)?|git@)([^:/]+)[:/](.+?)(?:\.git)?\/?$/.exec(remote.trim());
+  return match === null ? undefined : `https://${match[1]}/${match[2]}`;
 }
 
 /** Prints a line about what these scripts do, as distinct from the output of the tools that they start. */

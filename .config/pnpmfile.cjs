@@ -4,13 +4,15 @@ const path = require('node:path');
 
 exports.hooks = {
   async beforePacking(manifest, directory) {
-    const { root } = await import('./pm.mjs');
-    const { repositorySite } = await import('./readme-links.mjs');
+    const { repositorySite, root } = await import('./pm.mjs');
+    const { pageOf } = await import('./readme-links.mjs');
     // npm accepts provenance only for a package that names the repository in which it was built.
     const site = repositorySite();
     if (site !== undefined) {
       const folder = path.relative(root, directory).replaceAll(path.sep, '/');
       manifest.repository = { type: 'git', url: `git+${site}.git`, directory: folder };
+      manifest.homepage = pageOf(site, `${folder}/README.md`);
+      manifest.bugs = { url: `${site}/issues` };
     }
     // In the repository this range is open, because Changesets raises the major version when a peer leaves its range.
     if (manifest.name === 'synod') manifest.peerDependencies['@synod/simulator'] = manifest.version;

@@ -12,8 +12,8 @@ import { promisify } from 'node:util';
 import * as attw from '@arethetypeswrong/core';
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
-import { cleanEnvironment, root, workspaces } from './pm.mjs';
-import { repositorySite } from './readme-links.mjs';
+import { cleanEnvironment, repositorySite, root, workspaces } from './pm.mjs';
+import { pageOf } from './readme-links.mjs';
 import { runCounters, runGuides } from './release-guides.mjs';
 import { startRegistry } from './release-registry.mjs';
 import * as tools from './release-tools.mjs';
@@ -154,11 +154,12 @@ function checkLinks(consumer, name) {
 function checkMetadata(consumer, name, directory) {
   const read = (file) => fs.readFileSync(path.join(consumer, 'node_modules', name, file), 'utf8');
   const manifest = JSON.parse(read('package.json'));
-  const { version, repository } = manifest;
+  const { version, repository, homepage } = manifest;
   assert.ok(read('CHANGELOG.md').includes(`\n## ${version}\n`), `CHANGELOG.md does not describe ${version}`);
   assert.match(read('LICENSE'), /^MIT License/);
   const site = repositorySite();
   assert.deepEqual(repository, site && { type: 'git', url: `git+${site}.git`, directory });
+  assert.equal(homepage, site && pageOf(site, `${directory}/README.md`));
   checkRanges(manifest);
 }
 

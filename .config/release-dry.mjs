@@ -4,8 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
-import { cleanEnvironment, root, say, setup } from './pm.mjs';
-import { repositorySite } from './readme-links.mjs';
+import { cleanEnvironment, repositorySite, root, say, setup } from './pm.mjs';
 
 await setup();
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-dry-'));

@@ -1,10 +1,11 @@
 // Checks the built site: every link within it has a target, headings included, typical searches find the right guide,
 // the name of a main export finds its page, and all files together stay small enough to host and to clone. VitePress itself
 // refuses links to missing pages, but not to missing headings.
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readSearchEntries } from './.vitepress/reference.js';
+import { repository } from './brand.js';
 import { firstHits } from './search-site.js';
 
 const site = fileURLToPath(new URL('.vitepress/dist', import.meta.url));
@@ -83,6 +84,9 @@ function readPage(file) {
 }
 
 function brokenLink(from, link) {
+  const [, file] = link.split(`${repository}/blob/HEAD/`);
+  if (file !== undefined)
+    return existsSync(new URL(`../${file}`, import.meta.url)) ? [] : [`${from}: no file ${file}`];
   const url = new URL(link, `http://site${from}`);
   if (url.host !== 'site') return [];
   const target = decodeURI(url.pathname);

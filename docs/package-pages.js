@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { repository } from './brand.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const libraries = readdirSync(path.join(root, 'packages')).filter((name) =>
@@ -34,7 +35,7 @@ function pageOf(name, directory) {
   });
 }
 
-/** Returns the page of the site for a file or directory of the repository, or undefined if there is none. */
+/** Returns the page for a file or directory, on the site or else in the repository, or undefined if there is none. */
 function siteUrl(name, target) {
   const file = target.replace(/\/(README\.md)?$/, '');
   // On the site, the guides are in the sidebar, so the link to the documentation leads to the API reference.
@@ -42,7 +43,8 @@ function siteUrl(name, target) {
   const guide = /^docs\/(guide\/[\w-]+)\.md$/.exec(file);
   if (guide !== null) return `/${guide[1]}`;
   const page = [...packageDirectories].find(([, directory]) => directory === file);
-  return page && `/packages/${page[0]}`;
+  if (page !== undefined) return `/packages/${page[0]}`;
+  return repository && `${repository}/blob/HEAD/${file}`;
 }
 
 /** Returns the page of the API reference that lists the exports of a package. */

@@ -1,7 +1,7 @@
 import { defineConfig } from 'vitepress';
 // biome-ignore lint/correctness/useImportExtensions: the file has this extension
 import { anchorOf } from '../../.config/markdown.mjs';
-import { dark, light, logo } from '../brand.js';
+import { dark, light, logo, repository } from '../brand.js';
 import { writePackagePages } from '../package-pages.js';
 import { translateLinks, translateTagline } from './links.js';
 import { copyReference, referenceInSearch } from './reference.js';
@@ -14,6 +14,7 @@ html:root {
   --vp-c-brand-2: color-mix(in srgb, ${light} 85%, black);
   --vp-c-brand-3: ${light};
   --vp-c-brand-soft: color-mix(in srgb, var(--vp-c-brand-1) 14%, transparent);
+  --vp-code-lang-color: var(--vp-c-text-2);
 }
 html:root.dark {
   --vp-c-brand-1: ${dark};
@@ -42,6 +43,8 @@ export default defineConfig({
     ['style', {}, '#local-search .DocSearch-Button-Keys { display: none }'],
   ],
   markdown: {
+    // The default themes have less contrast than WCAG 1.4.3 requires.
+    theme: { light: 'github-light-high-contrast', dark: 'github-dark-default' },
     anchor: { slugify: anchorOf },
     config(markdown) {
       markdown.use(translateLinks);
@@ -72,6 +75,7 @@ export default defineConfig({
       page('Deploy', '/guide/deployment'),
       page('Playground', '/playground'),
       page('API', '/api/'),
+      ...(repository === undefined ? [] : [page('Repository', repository)]),
     ],
     sidebar,
   },

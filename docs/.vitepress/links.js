@@ -1,10 +1,8 @@
 // Links in the pages name files of the repository, so that they work there. This file turns them into addresses of the site.
 import * as path from 'node:path';
-// biome-ignore lint/correctness/useImportExtensions: the file has this extension
-import { repositorySite } from '../../.config/readme-links.mjs';
+import { repository } from '../brand.js';
 import { packageDirectories } from '../package-pages.js';
 
-const repository = repositorySite();
 /** The pages of the site that stand for a directory and its README. */
 const pagesOfDirectories = new Map([
   ['.', '/'],

@@ -14,9 +14,12 @@ const appearanceScript = `{
   });
 }`;
 
+const sixPackages = ['raft', 'paxos', 'integrity', 'balancer', 'transport-ws', 'core'];
+
 /** Called by TypeDoc. */
 export function load({ renderer }) {
   renderer.on(RendererEvent.BEGIN, ({ project }) => introducePackages(project));
+  renderer.on(RendererEvent.BEGIN, ({ project }) => listSixFirst(project));
   renderer.hooks.on('head.end', (context) =>
     JSX.createElement('script', { src: context.relativeURL('assets/appearance.js') }),
   );
@@ -36,6 +39,11 @@ function introducePackages(project) {
     const manual = `This is version ${version}. [The manual](/packages/${name}) has examples.`;
     module.readme = [{ kind: 'text', text: module.hasComment() ? manual : `${description}\n\n${manual}` }];
   }
+}
+
+function listSixFirst(project) {
+  const six = sixPackages.map((name) => project.getChildByName([`@synod/${name}`]));
+  project.childrenIncludingDocuments = [...new Set([...six, ...project.children])];
 }
 
 /** Removes a fifth of the size: the index that "On This Page" repeats, the icon of each anchor, and grey punctuation. */
