@@ -10,14 +10,17 @@ export async function expectAccessible(page: Page): Promise<void> {
   expect(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)).toBe(0);
 }
 
-/** Returns the serious and critical violations, one line for each element. */
-export async function accessibilityProblems(page: Page): Promise<readonly string[]> {
+/** Returns the serious and critical violations, one line for each element: of all rules, or of those in `runOnly`. */
+export async function accessibilityProblems(
+  page: Page,
+  runOnly?: readonly string[],
+): Promise<readonly string[]> {
   // The content security policy would refuse a script element.
   await page.evaluate(axe.source);
   const options = {
     preload: false,
     resultTypes: ['violations'],
-    rules: { 'target-size': { enabled: true } },
+    ...(runOnly ? { runOnly } : { rules: { 'target-size': { enabled: true } } }),
   };
   const violations = await page.evaluate<axe.Result[]>(
     `axe.run(${JSON.stringify(options)}).then((result) => result.violations)`,

@@ -2,18 +2,19 @@
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { skipWithout } from '@synod/testing/internal/processes';
+import { type SkippableTest, skipWithout } from '@synod/testing/internal/processes';
 import type { Locator, Page } from 'playwright-core';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { partTitles } from '../src/playground/parts.js';
-import { expectAccessible } from './accessibility.js';
+import { accessibilityProblems, expectAccessible } from './accessibility.js';
 import { sharePage } from './shared-page.js';
 
 const site = fileURLToPath(new URL('../../../docs/.vitepress/dist', import.meta.url));
+const phone = { width: 360, height: 900 };
 let page: Page;
 let url: string;
 
-sharePage({ viewport: { width: 360, height: 900 } }, (opened, address) => {
+sharePage({ viewport: phone }, (opened, address) => {
   page = opened;
   url = address;
 });
@@ -39,13 +40,41 @@ async function open(address: string, reducedMotion: 'reduce' | 'no-preference' =
   await page.locator('.introduction').waitFor();
 }
 
+async function serveSite(test: SkippableTest): Promise<void> {
+  if (!fs.existsSync(site)) skipWithout(test, 'the built site (npm test -- docs)');
+  await page.route(`${url}{*.html,vp-icons.css,assets/**,api/**}`, (route, request) => {
+    const file = path.join(site, new URL(request.url()).pathname);
+    return fs.existsSync(file) ? route.fulfill({ path: file }) : route.fallback();
+  });
+}
+
 async function skipTenSeconds(): Promise<void> {
   await press('Skip 5 s');
   await press('Skip 5 s');
 }
 
+it('opens on a running election with all nodes in view, unless motion is reduced', async () => {
+  await page.setViewportSize({ width: 1366, height: 768 });
+  onTestFinished(() => page.setViewportSize(phone));
+  await open('#playground', 'no-preference');
+  const step = () => page.getByRole('slider').inputValue();
+  const first = await step();
+  await expect.poll(step, { timeout: 30_000 }).not.toBe(first);
+  const bottoms = await page
+    .locator('.ring-node, .state-row')
+    .evaluateAll((all) => all.map((each) => each.getBoundingClientRect().bottom));
+  expect(Math.max(...bottoms)).toBeLessThan(768);
+  expect(await figure('Raft', 'Writes confirmed')).not.toBe(await figure('Multi-Paxos', 'Writes confirmed'));
+  const play = page.getByRole('button', { name: 'Play', exact: true });
+  await press('Next step');
+  expect(await play.count()).toBe(1);
+  await open('#playground');
+  expect(await play.count()).toBe(1);
+});
+
 it('compares Raft and Multi-Paxos under a script, and under the faults that the user adds', async () => {
   await open('#playground');
+  await press('Leader crashes');
   await press('crash n2');
   for (const engine of ['Raft', 'Multi-Paxos'])
     expect(await figure(engine, 'Without a leader')).toBeGreaterThan(4);
@@ -163,11 +192,7 @@ it('plays at once unless motion is reduced, and requests no frames when paused o
 });
 
 it('shows the same parts on the documentation site, with the same pictures', async (test) => {
-  if (!fs.existsSync(site)) skipWithout(test, 'the built site (npm test -- docs)');
-  await page.route(`${url}{playground.html,vp-icons.css,assets/**}`, (route, request) => {
-    const file = path.join(site, new URL(request.url()).pathname);
-    return fs.existsSync(file) ? route.fulfill({ path: file }) : route.fallback();
-  });
+  await serveSite(test);
   for (const part of Object.keys(partTitles)) {
     await open(`#${part}`);
     const inDashboard = await picture();
@@ -183,3 +208,15 @@ it('shows the same parts on the documentation site, with the same pictures', asy
   await text.pressSequentially('a/b');
   expect(await text.inputValue()).toBe('a/b');
 });
+
+it.for(['light', 'dark'] as const)(
+  'is part of a site with enough contrast in %s colours',
+  async (colorScheme, test) => {
+    await serveSite(test);
+    await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
+    for (const address of ['index.html', 'api/raft/index.html']) {
+      await page.goto(`${url}${address}`);
+      expect(await accessibilityProblems(page, ['color-contrast', 'link-in-text-block'])).toEqual([]);
+    }
+  },
+);

@@ -42,7 +42,7 @@ export function useAnimation<Played extends Model<unknown>>(
   }
   // The model is mutable, so each change is announced by a new object around it.
   const [{ model }, setShown] = useState(start);
-  const [isPlaying, setPlaying] = useState(() => !matchMedia('(prefers-reduced-motion: reduce)').matches);
+  const [isPlaying, setPlaying] = useState(allowsMotion);
   const [speed, setSpeed] = useState<number>(firstSpeed);
   function advance(ms: number): void {
     model.runUntil(model.nowMs + Math.round(ms));
@@ -81,6 +81,11 @@ export function useAnimation<Played extends Model<unknown>>(
       </div>
     ),
   };
+}
+
+/** Returns whether a picture may move before the user has asked for it. */
+export function allowsMotion(): boolean {
+  return !matchMedia('(prefers-reduced-motion: reduce)').matches;
 }
 
 /** Calls a function in each animation frame, until the returned function is called. */

@@ -119,6 +119,7 @@ interface OpenProperties {
 
 function OpenRecording({ recording, openPart }: OpenProperties) {
   const [step, setStep] = useState(recording.start);
+  const playing = useState(false);
   const go = (next: Step | undefined) => next && setStep(next);
   const { trace, differences, compared, warnings, earlierUs, hasLater } = recording;
   return (
@@ -151,7 +152,7 @@ function OpenRecording({ recording, openPart }: OpenProperties) {
           </button>
         </div>
       )}
-      <Viewer trace={trace} step={step} go={go} />
+      <Viewer trace={trace} step={step} go={go} playing={playing} />
     </>
   );
 }

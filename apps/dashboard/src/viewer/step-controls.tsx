@@ -4,6 +4,15 @@ import { Select } from '../components/fields.js';
 import { formatCount, formatTimeOfDay } from '../formatting.js';
 import { type Mark, type Step, stepsAround, type Trace, type View } from './trace.js';
 
+/** Whether the steps advance by themselves, and the function that changes this. */
+export type Playing = readonly [isPlaying: boolean, setPlaying: (isPlaying: boolean) => void];
+
+interface PlayProperties {
+  readonly playing: Playing;
+  /** Goes to a step, and continues to play. */
+  readonly advance: View['go'];
+}
+
 interface Move {
   readonly label: string;
   readonly keys: string;
@@ -21,7 +30,14 @@ const markShapes: Readonly<Record<Mark, string>> = {
 };
 
 /** The controls. `shown` contains the steps that are not filtered out. */
-export function StepControls({ trace, step, go, shown }: View & { readonly shown: readonly Step[] }) {
+export function StepControls({
+  trace,
+  step,
+  go,
+  shown,
+  playing,
+  advance,
+}: View & PlayProperties & { readonly shown: readonly Step[] }) {
   const events = stepsAround(trace.marked, step.position);
   // After the last shown step, continue with the hidden ones, so that time can pass in an idle cluster.
   const { previous, next = trace.steps[step.position + 1] } = stepsAround(shown, step.position);
@@ -43,7 +59,7 @@ export function StepControls({ trace, step, go, shown }: View & { readonly shown
   return (
     <section class="panel is-controls" aria-label="Time">
       <div class="toolbar">
-        <PlayButton next={next} go={go} />
+        <PlayButton next={next} playing={playing} advance={advance} />
         {moves.map(({ label, keys, icon, target }) => (
           <button
             key={label}
@@ -97,12 +113,15 @@ function useKeys(moves: readonly Move[], go: View['go']): void {
   });
 }
 
-function PlayButton({ next, go }: { readonly next: Step | undefined; readonly go: View['go'] }) {
-  const [isPlaying, setIsPlaying] = useState(false);
+function PlayButton({ next, playing, advance }: PlayProperties & { readonly next: Step | undefined }) {
+  const [isPlaying, setIsPlaying] = playing;
   const [speed, setSpeed] = useState(1);
   useLayoutEffect(() => {
     if (!isPlaying) return undefined;
-    const timer = setTimeout(() => (next === undefined ? setIsPlaying(false) : go(next)), playStepMs / speed);
+    const timer = setTimeout(
+      () => (next === undefined ? setIsPlaying(false) : advance(next)),
+      playStepMs / speed,
+    );
     return () => clearTimeout(timer);
   });
   return (

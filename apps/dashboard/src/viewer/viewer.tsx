@@ -1,4 +1,5 @@
 /** The time-travel viewer: shows a trace at one step, and moves forwards and backwards through it. */
+import type { RenderableProps } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { Checkbox, Select } from '../components/fields.js';
 import { formatCount } from '../formatting.js';
@@ -7,11 +8,20 @@ import { describeStep, isHeartbeatStep } from './describe-step.js';
 import { NodeRows } from './node-rows.js';
 import { inWords, protocols } from './protocols.js';
 import { SequenceDiagram } from './sequence-diagram.js';
-import { StepControls } from './step-controls.js';
+import { type Playing, StepControls } from './step-controls.js';
 import type { Flight, View } from './trace.js';
 
-/** The viewer. Its parent holds the current step. */
-export function Viewer(view: View) {
+/** The viewer. Its parent holds the current step, and can add a panel. It stops playing when the user chooses a step. */
+export function Viewer(properties: RenderableProps<View & { readonly playing: Playing }>) {
+  const { playing, children, go: advance, ...rest } = properties;
+  const [isPlaying, setPlaying] = playing;
+  const view: View = {
+    ...rest,
+    go(step) {
+      setPlaying(false);
+      advance(step);
+    },
+  };
   const { trace } = view;
   const [showsHeartbeats, setShowsHeartbeats] = useState(false);
   const [chosenNode, setChosenNode] = useState('');
@@ -21,8 +31,8 @@ export function Viewer(view: View) {
   }, [trace, chosenNode, showsHeartbeats]);
   return (
     <div class="viewer">
-      <StepControls {...view} shown={shown} />
-      <StepPanel {...view} />
+      <StepControls {...view} shown={shown} playing={playing} advance={advance} />
+      <StepPanel {...view} isPlaying={isPlaying} />
       <ClusterMap {...view} />
       <NodeRows {...view} />
       <section class="panel is-sequence" aria-label="Steps">
@@ -38,6 +48,7 @@ export function Viewer(view: View) {
         </div>
         <SequenceDiagram {...view} shown={shown} />
       </section>
+      {children}
     </div>
   );
 }
@@ -45,7 +56,7 @@ export function Viewer(view: View) {
 const linesMax = 12;
 
 /** Explains the current step: what happened and why, and the steps that caused it or follow from it. */
-function StepPanel(view: View) {
+function StepPanel({ isPlaying, ...view }: View & { readonly isPlaying: boolean }) {
   const { trace, step, go } = view;
   const sentences = describeStep(step, trace.engine);
   const flights = [...step.received, ...step.sent];
@@ -57,7 +68,7 @@ function StepPanel(view: View) {
   ];
   return (
     <section class="panel is-step" aria-label="This step">
-      <ul class="reasons" aria-live="polite">
+      <ul class="reasons" aria-live={isPlaying ? 'off' : 'polite'}>
         {sentences.slice(0, linesMax).map(({ text, source }, line) => (
           <li key={line}>
             <b>{trace.named(step.node)}</b> {trace.named(text)}{' '}

@@ -78,7 +78,7 @@ function EngineColumn({ scene, go, change, run }: ComparisonProperties & { reado
       <div class="panel-head">
         <h3>{name}</h3>
         <button type="button" aria-disabled={isShown} onClick={() => isShown || show(nowUs)}>
-          {isShown ? 'Shown below' : `Step through ${name}`}
+          {isShown ? 'Shown above' : `Step through ${name}`}
         </button>
       </div>
       <Lanes run={run} summary={summary} nowUs={nowUs} show={show} />

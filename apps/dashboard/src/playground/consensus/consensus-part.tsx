@@ -5,13 +5,16 @@ import { useLayoutEffect, useState } from 'preact/hooks';
 import { Panel } from '../../components/containers.js';
 import { Checkbox, Select } from '../../components/fields.js';
 import { protocols } from '../../viewer/protocols.js';
+import type { Playing } from '../../viewer/step-controls.js';
 import { type Editor, flightsAt, indexAt, type Step, stateAt, stepsAround } from '../../viewer/trace.js';
 import { Viewer } from '../../viewer/viewer.js';
+import { allowsMotion } from '../animation.js';
 import { ComparisonPanel } from './comparison-panel.js';
 import { lessons } from './lessons.js';
 import {
   addAction,
   formatLink,
+  openAt,
   openLesson,
   openLink,
   openScript,
@@ -36,6 +39,7 @@ interface SceneControl extends State {
   /** Replaces the scene. If `next` throws, the scene stays and `problem` is set. */
   readonly change: (next: () => Scene) => void;
   readonly undo: () => void;
+  readonly playing: Playing;
 }
 
 // Delay before the URL is updated, because browsers limit how often a page may change its URL.
@@ -47,14 +51,13 @@ let lastState: State | undefined;
 /** The part. */
 export function ConsensusPart() {
   const control = useScene();
-  const { scene, problem, go, change } = control;
+  const { scene, problem, go, change, playing } = control;
   const step = scene.trace.steps[scene.position];
   return (
     <>
       <p class="introduction">
-        Raft and Multi-Paxos run the same script of writes and faults. Choose a script or a lesson, or crash a
-        node and cut a link yourself, and compare the two. Play and the arrow keys move through the steps of
-        one engine, and you can change the past.
+        Raft and Multi-Paxos run the same script of writes and faults. Crash a node or cut a link at any step,
+        even in the past, and compare the two below.
       </p>
       <SetupBar {...control} />
       {problem !== undefined && (
@@ -62,12 +65,12 @@ export function ConsensusPart() {
           {problem}
         </p>
       )}
-      {scene.captions === undefined ? (
-        <ComparisonPanel scene={scene} go={go} change={change} />
-      ) : (
-        <Guide {...control} />
+      {scene.captions !== undefined && <Guide {...control} />}
+      {step && (
+        <Viewer trace={scene.trace} step={step} go={go} editor={editorOf(control)} playing={playing}>
+          {scene.captions === undefined && <ComparisonPanel scene={scene} go={go} change={change} />}
+        </Viewer>
       )}
-      {step && <Viewer trace={scene.trace} step={step} go={go} editor={editorOf(control)} />}
       <ScriptPanel {...control} />
     </>
   );
@@ -76,26 +79,37 @@ export function ConsensusPart() {
 /** Holds the current scene, and keeps it in sync with the page's URL. */
 function useScene(): SceneControl {
   const [state, setState] = useState(stateOfAddress);
+  const [isPlaying, setPlaying] = useState(
+    () => playsAtOnce() && state.earlier.length === 0 && state.scene.lesson === undefined,
+  );
   useLayoutEffect(() => {
-    const open = () => setState(stateOfAddress());
+    const open = () => {
+      if (isLinkToScene()) setPlaying(false);
+      setState(stateOfAddress());
+    };
     addEventListener('hashchange', open);
     return () => removeEventListener('hashchange', open);
   }, []);
   useLayoutEffect(() => {
     lastState = state;
+    // The opening run keeps its plain address, so that it plays again after a reload.
+    if (isPlaying && state.earlier.length === 0) return undefined;
     const { href } = location;
     const timer = setTimeout(() => {
       if (location.href === href && state.problem === undefined)
         history.replaceState(history.state, '', formatLink(state.scene));
     }, addressDelayMs);
     return () => clearTimeout(timer);
-  }, [state]);
+  }, [state, isPlaying]);
   const { scene, earlier } = state;
   return {
+    playing: [isPlaying, setPlaying],
     go: (step) => step && setState({ earlier, scene: { ...scene, position: step.position } }),
     change: (next) => {
       try {
-        setState({ scene: next(), earlier: [...earlier, formatLink(scene)] });
+        const changed = next();
+        if (changed.lesson !== undefined) setPlaying(false);
+        setState({ scene: changed, earlier: [...earlier, formatLink(scene)] });
       } catch (error) {
         setState({ scene, earlier, problem: `This change is not possible: ${describeThrown(error)}` });
       }
@@ -107,13 +121,22 @@ function useScene(): SceneControl {
 
 function stateOfAddress(): State {
   // A fragment without parameters, such as that of a tab or a heading, must not discard the user's script.
-  if (lastState !== undefined && !location.hash.includes('?'))
+  if (lastState !== undefined && !isLinkToScene())
     return { scene: lastState.scene, earlier: lastState.earlier };
+  if (playsAtOnce()) return { scene: openAt(openLink(''), 0), earlier: [] };
   try {
     return { scene: openLink(location.hash), earlier: [] };
   } catch (error) {
     return { scene: openLink(''), earlier: [], problem: `The link is not valid: ${describeThrown(error)}` };
   }
+}
+
+function playsAtOnce(): boolean {
+  return allowsMotion() && !isLinkToScene();
+}
+
+function isLinkToScene(): boolean {
+  return location.hash.includes('?');
 }
 
 function Guide({ scene: { captions = [], position }, go }: SceneControl) {

@@ -17,8 +17,19 @@ function queryOf(nodeCount: number, actions: Readonly<Record<number, string>>): 
   return `nodes=${nodeCount}&seed=1&timeouts=on&script=${timed.join(',')}`;
 }
 
-/** The scripts. The playground opens with the first. */
+/** The scripts. The playground opens with the first, in which the engines differ. */
 export const faultScripts: readonly [FaultScript, ...FaultScript[]] = [
+  {
+    title: 'One node reaches a majority',
+    text: 'From 2 s to 9 s only n3 reaches a majority, and it has missed a write. Multi-Paxos elects n3, which fetches that write. Raft has no leader until the links return.',
+    query: queryOf(5, {
+      0: 'campaign-n1',
+      1000: 'cut-n1-n3 write-n1',
+      2000: 'crash-n1 cut-n2-n4 cut-n2-n5 cut-n4-n5',
+      8000: 'write-n3',
+      9000: 'heal-n2-n4 heal-n2-n5 heal-n4-n5',
+    }),
+  },
   {
     title: 'Leader crashes',
     text: 'n1 crashes after 2 s, and both engines elect another leader. A client then tries n2 and n3, and the leader among them confirms the write.',
@@ -40,17 +51,6 @@ export const faultScripts: readonly [FaultScript, ...FaultScript[]] = [
       2200: 'write-n1',
       5000: 'write-n2 write-n3',
       6000: 'heal-n1-n2 heal-n1-n3',
-    }),
-  },
-  {
-    title: 'One node reaches a majority',
-    text: 'From 2 s to 9 s only n3 reaches a majority, and it has missed a write. Multi-Paxos elects n3, which fetches that write. Raft has no leader until the links return.',
-    query: queryOf(5, {
-      0: 'campaign-n1',
-      1000: 'cut-n1-n3 write-n1',
-      2000: 'crash-n1 cut-n2-n4 cut-n2-n5 cut-n4-n5',
-      8000: 'write-n3',
-      9000: 'heal-n2-n4 heal-n2-n5 heal-n4-n5',
     }),
   },
 ];
