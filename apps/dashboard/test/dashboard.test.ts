@@ -308,6 +308,31 @@ describe('faults', () => {
     expect(await page.locator('[data-state="leader"]').count()).toBe(1);
   });
 
+  it.each([360, 800, 1366])(
+    'move no button at a width of %i pixels, and mark what is outdated',
+    async (width) => {
+      const page = await open({ viewport: { width, height: 768 } });
+      const buttons = page.getByRole('button', { name: /Kill|Restart|Pause|Inject|Heal all/ });
+      const places = () =>
+        buttons.evaluateAll((all) => all.map((each) => each.getBoundingClientRect().toJSON()));
+      await page.getByText('Live').waitFor();
+      const before = await places();
+      const next = 'A long remedy. '.repeat(30);
+      const findings = ['STATE_DIVERGED', 'DISK_FULL', 'DISK_SLOW'].map((code) => ({
+        code,
+        nodes: ['n1'],
+        next,
+      }));
+      gateway.diagnosis = { verdict: 'unavailable', findings };
+      await page.getByRole('button', { name: 'Kill n2' }).dispatchEvent('click');
+      await page.getByText('3 findings').waitFor();
+      await card(page, 'n2').getByText('Down').waitFor();
+      expect(await places()).toEqual(before);
+      expect(await card(page, 'n2').textContent()).toContain('last known');
+      expect(await card(page, 'n3').textContent()).not.toContain('last known');
+    },
+  );
+
   it('are sent from the form, and a refusal is shown', async () => {
     const page = await open();
     await page.getByLabel('Kind of fault').selectOption('Lossy link');
@@ -514,6 +539,7 @@ describe('a failing gateway', () => {
     await gateway.stop();
     await page.getByText('Disconnected').waitFor();
     await page.getByRole('heading', { name: 'Unknown' }).waitFor();
+    await card(page, 'n2').getByText('last known').waitFor();
     expect(await page.locator('[data-node]').count()).toBe(3);
     await page.getByRole('button', { name: 'Put' }).click();
     await page.getByText('GATEWAY_UNREACHABLE').waitFor();

@@ -18,6 +18,7 @@ it('shows all six packages, and how balancing and delivery react to its controls
     await page.getByText(`@synod/${name}`).first().waitFor();
   await checkBalancing(page);
   await checkDelivery(page);
+  await checkLostQuorum(page);
 });
 
 async function checkBalancing(page: Page): Promise<void> {
@@ -63,4 +64,11 @@ async function checkDelivery(page: Page): Promise<void> {
   await results.getByRole('button', { name: 'Corrupt packets', pressed: false }).waitFor();
   await exceeds('delivered', (await count('waiting')) + (await count('delivered')));
   expect(await text()).toMatch(/delivered, each once and in order.*\b(\d+) corrupted, \1 caught/s);
+}
+
+async function checkLostQuorum(page: Page): Promise<void> {
+  await page.getByText('leads, token').waitFor(patiently);
+  await page.getByRole('button', { name: 'Kill n1' }).click();
+  await expect.poll(() => page.getByText('no leader · 0 mailboxes').count(), patiently).toBe(2);
+  await page.locator('[data-worker="w1"]').getByText('last known').waitFor();
 }

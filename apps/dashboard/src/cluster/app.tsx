@@ -69,14 +69,18 @@ interface PanelsProperties {
 function Panels({ state, cluster }: PanelsProperties) {
   const { diagnosis, samples } = state;
   const control = useFaultControl(cluster);
+  const isLost = linkOf(state) === 'lost';
+  const isOutdated = isLost || cluster.leader === undefined || diagnosis?.verdict === 'unavailable';
   const local = cluster.nodes.filter(({ process }) => process !== undefined);
   return (
     <main class="panels">
-      <VerdictBanner diagnosis={diagnosis} />
+      <VerdictBanner diagnosis={diagnosis} isLost={isLost} />
       {hasKeys(cluster) && <ClientsPanel />}
       {needsLogin(cluster) && <LoginForm />}
       <Nodes state={state} cluster={cluster} control={control} />
-      {cluster.workers && <WorkersPanel document={cluster.workers} control={control} />}
+      {cluster.workers && (
+        <WorkersPanel document={cluster.workers} control={control} isOutdated={isOutdated} />
+      )}
       {cluster.gateway.faultsEnabled && <FaultBar nodes={local.map(({ id }) => id)} control={control} />}
       <NetworkMap cluster={cluster} findings={diagnosis?.findings ?? []} control={control} />
       <ChartsPanel samples={samples} nodes={cluster.nodes.map(({ id }) => id)} />
@@ -115,6 +119,7 @@ function Nodes({ state, cluster, control }: PanelsProperties & { readonly contro
             node={node}
             cluster={cluster}
             logWindow={logWindow}
+            isLost={linkOf(state) === 'lost'}
             findings={state.diagnosis?.findings ?? []}
             control={control}
           />

@@ -57,10 +57,10 @@ export function FaultBar({ nodes, control }: FaultBarProperties) {
             {description} <span aria-hidden="true">×</span>
           </button>
         ))}
-        <button type="button" class="is-primary" disabled={active.length === 0} onClick={() => void heal()}>
-          Heal all
-        </button>
       </div>
+      <button type="button" class="is-primary" disabled={active.length === 0} onClick={() => void heal()}>
+        Heal all
+      </button>
       <Refusal problem={problem} />
     </section>
   );

@@ -146,7 +146,7 @@ function PolledTable<Row extends Partial<KeyRow & { id: string }>>({
     <div class="key-table">
       <div class="panel-head">
         <h3 id={id}>{title}</h3>
-        <span class="panel-note">{note}</span>
+        <span class="panel-note">{problem && body ? 'last known' : note}</span>
       </div>
       <ScrollBox labelledBy={id}>
         <Refusal problem={problem} />

@@ -25,9 +25,12 @@ const columns: Columns<LogEntryDocument> = {
 export function LogTailPanel({ cluster }: { readonly cluster: ClusterDocument }) {
   const node = mayRead(cluster) && (cluster.leader ?? cluster.nodes.find(({ healthy }) => healthy)?.id);
   const url = `v1/log?last=30&node=${encodeURIComponent(node || '')}`;
-  const { body: log } = usePolled<LogDocument>(url, async () => (node ? await read(url, timeoutMs) : {}));
+  const { body: log, problem } = usePolled<LogDocument>(url, async () =>
+    node ? await read(url, timeoutMs) : {},
+  );
+  const state = problem === undefined ? 'applied' : 'last known';
   return (
-    <Panel name="log" title="Committed log" note={log ? `applied on ${log.node}` : 'not available'}>
+    <Panel name="log" title="Committed log" note={log ? `${state} on ${log.node}` : 'not available'}>
       <ScrollBox labelledBy="log-title">
         <Table rows={[...(log?.entries ?? [])].reverse()} columns={columns} keyOf={({ index }) => index} />
       </ScrollBox>

@@ -4,6 +4,7 @@
  */
 
 import type { EngineStatus, PeerProgress } from '@synod/core';
+import { ScrollBox } from '../components/containers.js';
 import { displayedStateOf, RoleMark, stateLabels } from '../components/marks.js';
 import { formatBytes, formatCount, formatDuration, formatTerm } from '../formatting.js';
 import { linkBetween } from '../gateway/cluster-view.js';
@@ -18,46 +19,55 @@ interface NodeCardProperties {
   readonly logWindow: LogWindow;
   readonly findings: readonly Finding[];
   readonly control: FaultControl;
+  /** Whether the gateway does not respond. */
+  readonly isLost: boolean;
 }
 
 /** The card of one node. */
-export function NodeCard({ node, cluster, logWindow, findings, control }: NodeCardProperties) {
+export function NodeCard({ node, cluster, logWindow, findings, control, isLost }: NodeCardProperties) {
   const status = node.status?.engine;
   const displayedState = displayedStateOf(node, control.active, findings);
   const ownFindings = findings.filter(
     ({ nodes }) => node.reachable && nodes.length === 1 && nodes[0] === node.id,
   );
   const isOutdated = displayedState === 'leader' && cluster.leader !== node.id;
+  const isLastKnown = isLost || !node.reachable || displayedState === 'paused';
   return (
     <li
       class={`node is-${displayedState} ${isOutdated ? 'is-outdated' : ''}`}
       data-node={node.id}
       data-state={displayedState}
     >
-      <div class="node-head">
-        <RoleMark displayedState={displayedState} />
-        <h3>{node.id}</h3>
-        <span class="role">
-          {isOutdated
-            ? `Leader of an old ${status?.kind === 'paxos' ? 'ballot' : 'term'}`
-            : stateLabels[displayedState]}
-        </span>
-        {ownFindings.map((finding) => (
-          <FindingBadge key={finding.code} finding={finding} />
-        ))}
-        {status !== undefined && <span class="term">{formatTerm(status.kind, status.term)}</span>}
-      </div>
-      <p class="why">
-        {displayedState === 'paused' ? 'Its process exists but does not run.' : explain(node, ownFindings)}
-      </p>
-      {status !== undefined && (
-        <>
-          <LogStrip status={status} shown={logWindow} />
-          <Indexes status={status} />
-          {/* Same height as on the leader's card, so that cards keep their size when the leader changes. */}
-          <ul class="peers" aria-label="Replication" style={{ '--rows': cluster.nodes.length - 1 }}>
-            {displayedState === 'leader' &&
-              status.peers.map((peer) => (
+      <div class="node-body" style={{ '--rows': cluster.nodes.length - 1 }}>
+        <div class="node-head">
+          <RoleMark displayedState={displayedState} />
+          <h3 id={`node-${node.id}-title`}>{node.id}</h3>
+          <span class="role">
+            {isOutdated
+              ? `Leader of an old ${status?.kind === 'paxos' ? 'ballot' : 'term'}`
+              : stateLabels[displayedState]}
+          </span>
+          {ownFindings.map((finding) => (
+            <FindingBadge key={finding.code} finding={finding} />
+          ))}
+          {status !== undefined && (
+            <span class="term">
+              {isLastKnown && <em>last known: </em>}
+              {formatTerm(status.kind, status.term)}
+            </span>
+          )}
+        </div>
+        {status !== undefined && <LogStrip status={status} shown={logWindow} />}
+        {status !== undefined && <Indexes status={status} />}
+        <ScrollBox labelledBy={`node-${node.id}-title`}>
+          <p class="why">
+            {displayedState === 'paused'
+              ? 'Its process exists but does not run.'
+              : explain(node, ownFindings)}
+          </p>
+          {displayedState === 'leader' && (
+            <ul class="peers" aria-label="Replication">
+              {status?.peers.map((peer) => (
                 <PeerLine
                   key={peer.id}
                   peer={peer}
@@ -65,9 +75,10 @@ export function NodeCard({ node, cluster, logWindow, findings, control }: NodeCa
                   isCutOff={isCutOff(node, peer.id, cluster)}
                 />
               ))}
-          </ul>
-        </>
-      )}
+            </ul>
+          )}
+        </ScrollBox>
+      </div>
       <div class="node-foot">
         <span class="process">{describeProcess(node)}</span>
         {cluster.gateway.faultsEnabled && node.process !== undefined && (

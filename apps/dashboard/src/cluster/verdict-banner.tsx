@@ -15,21 +15,32 @@ const verdicts = {
   unknown: { tone: 'unknown', label: 'Unknown', note: 'No diagnosis' },
 } as const;
 
+interface BannerProperties {
+  readonly diagnosis: ExplainDocument | undefined;
+  /** Whether the gateway does not respond. */
+  readonly isLost: boolean;
+}
+
 /** The banner. Without a diagnosis, the verdict is unknown. */
-export function VerdictBanner({ diagnosis }: { readonly diagnosis: ExplainDocument | undefined }) {
+export function VerdictBanner({ diagnosis, isLost }: BannerProperties) {
   const verdict = diagnosis?.verdict ?? 'unknown';
   const isCritical =
     verdict === 'degraded' && diagnosis?.findings.some((finding) => finding.severity === 'critical');
   const { tone, label, note } = verdicts[isCritical ? 'critical' : verdict];
+  const count = diagnosis?.findings.length ?? 0;
   const past = diagnosis?.history.map(({ node, fact }) => `${node}: ${fact}`) ?? [];
   return (
     <section class={`verdict tone-${tone}`} aria-label="Diagnosis" data-verdict={verdict}>
       <div class="status-line" aria-live="polite">
         <StatusMark tone={tone} />
         <h2>{label}</h2>
-        <p>{note}</p>
+        <p>
+          {note}
+          {count > 1 && <b>{count} findings</b>}
+        </p>
       </div>
       <div class="findings">
+        {isLost && <p>Everything below is the last known state, and may have changed.</p>}
         {diagnosis?.findings.length === 0 && <p>{diagnosis.summary}</p>}
         {diagnosis?.findings.map((finding) => (
           <FindingDetails

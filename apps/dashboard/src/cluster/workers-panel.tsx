@@ -19,6 +19,11 @@ interface WorkersProperties {
   readonly control: FaultControl;
 }
 
+interface RegistryProperties extends WorkersProperties {
+  /** Whether the store cannot be read, so that the registry is only the last known one. */
+  readonly isOutdated: boolean;
+}
+
 const strategies: readonly (readonly [strategy: WorkerStrategy, label: string, effect: string])[] = [
   ['round-robin', 'Round robin', 'Takes turns. Ignores slowness, and weights other than 0.'],
   ['smooth-weighted-round-robin', 'Weighted', 'Follows the weights exactly. Ignores slowness.'],
@@ -35,29 +40,27 @@ const packetFaults = [
 const faultPercent = 20;
 
 /** Panel with one row for each worker. */
-export function WorkersPanel({ document: polled, control }: WorkersProperties) {
+export function WorkersPanel({ document: polled, control, isOutdated }: RegistryProperties) {
   const document = { ...polled, balancing: control.balancing ?? polled.balancing };
   const { service, schedule, workers, runs, failures } = document;
   const listed = workers.filter(({ addresses }) => addresses.length > 0).length;
-  const running = workers.filter(({ process }) => process.state !== 'stopped');
-  const isDrained = running.length > 0 && running.every(({ id }) => document.balancing.weights[id] === 0);
   const note = [
-    `${listed} of ${workers.length} registered for "${service}"`,
+    `${isOutdated ? 'last known: ' : ''}${listed} of ${workers.length} registered for "${service}"`,
     `the cron job "${schedule}" has run ${formatAmount(runs, 'time', 'times')}`,
     `${formatAmount(failures, 'request has', 'requests have')} failed`,
   ];
   return (
     <Panel name="workers" title="Workers" note={note.join(' · ')}>
       <Strategies document={document} control={control} />
-      {isDrained && (
-        <p class="refusal" role="alert">
-          Every request fails: a worker with the weight 0 gets no requests, even if all others are down.
-          Restart a worker, or raise the weight of one that runs.
-        </p>
-      )}
       <ul class="workers">
         {workers.map((worker) => (
-          <Worker key={worker.id} worker={worker} document={document} control={control} />
+          <Worker
+            key={worker.id}
+            worker={worker}
+            isOutdated={isOutdated}
+            document={document}
+            control={control}
+          />
         ))}
       </ul>
       <Results document={document} control={control} />
@@ -65,7 +68,9 @@ export function WorkersPanel({ document: polled, control }: WorkersProperties) {
   );
 }
 
-function Strategies({ document: { balancing }, control }: WorkersProperties) {
+function Strategies({ document: { balancing, workers }, control }: WorkersProperties) {
+  const running = workers.filter(({ process }) => process.state !== 'stopped');
+  const isDrained = running.length > 0 && running.every(({ id }) => balancing.weights[id] === 0);
   const [, , effect] = strategies.find(([strategy]) => strategy === balancing.strategy) ?? [];
   return (
     <section class="strategies" aria-labelledby="strategies-title">
@@ -84,29 +89,45 @@ function Strategies({ document: { balancing }, control }: WorkersProperties) {
           </button>
         ))}
       </div>
-      <p aria-live="polite">{effect}</p>
+      {isDrained ? (
+        <p role="alert">
+          Every request fails: all running workers have the weight 0. Raise one, or restart a worker.
+        </p>
+      ) : (
+        <p aria-live="polite">{effect}</p>
+      )}
     </section>
   );
 }
 
-function Worker({ worker, document, control }: WorkersProperties & { readonly worker: WorkerDocument }) {
+function Worker({
+  worker,
+  document,
+  control,
+  isOutdated,
+}: RegistryProperties & { readonly worker: WorkerDocument }) {
   const { id, process, addresses, requests, latencyMs, parts, results } = worker;
   const isDown = process.state === 'stopped';
   const token = document.leader?.id === id ? document.leader.token : undefined;
   const percent = Math.round((100 * requests) / Math.max(1, document.requests));
   const listing = isDown ? 'registered until its lease expires' : `registered as ${addresses.join(', ')}`;
+  const registration = addresses.length === 0 ? 'not registered' : listing;
+  const role = document.leader === undefined ? 'no leader' : 'follows';
   return (
     <li data-worker={id}>
       <div class="worker-head">
         <RoleMark displayedState={isDown ? 'down' : token === undefined ? 'follower' : 'leader'} />
         <b>{id}</b>
         <span>
-          {token === undefined ? isDown ? 'down' : 'follows' : <b>leads, token {token}</b>}
+          {token === undefined ? isDown ? 'down' : role : <b>leads, token {token}</b>}
           {` · ${parts} ${document.share}`}
         </span>
         <ProcessButton id={id} process={process} control={control} />
       </div>
-      <span class="panel-note">{addresses.length === 0 ? 'not registered' : listing}</span>
+      <span class="panel-note">
+        {isOutdated && <em>last known: </em>}
+        {registration}
+      </span>
       <span class="worker-share">
         {latencyMs === undefined ? 'no answers' : `${formatLatency(latencyMs)} latency`}
       </span>
