@@ -8,13 +8,28 @@ export async function produce(node, producer, readBatches) {
 // #endregion produce
 
 // #region consume
-/** Passes each event to `handle`, and continues after the last committed offset when it is started again. */
-export async function consume(node, consumer, handle) {
-  const { from, epoch } = await node.commands.subscribe(consumer);
-  for await (const { position, event } of node.events((state) => state.log, { from, epoch })) {
-    await handle(event, position);
-    const offset = position + 1;
-    if (offset % 100 === 0) await node.commands.commit({ consumer, offset, epoch });
+/** Passes each event to `handle`, from the last committed offset on, until `signal` is aborted. */
+export async function consume(node, consumer, handle, signal) {
+  const { from, epoch } = await node.commands.subscribe(consumer, { signal });
+  let handled = from;
+  let committed = from;
+  async function commit() {
+    const offset = handled;
+    if (offset > committed) await node.commands.commit({ consumer, offset, epoch });
+    committed = Math.max(committed, offset);
+  }
+  const tryCommit = () => commit().catch(({ message }) => console.warn(`offset not committed: ${message}`));
+
+  const timer = setInterval(() => void tryCommit(), 1000); // for a quiet stream
+  try {
+    for await (const { position, event } of node.events((state) => state.log, { from, epoch, signal })) {
+      await handle(event, position, epoch);
+      handled = position + 1;
+      if (handled - committed >= 100) await commit();
+    }
+  } finally {
+    clearInterval(timer);
+    await tryCommit();
   }
 }
 // #endregion consume

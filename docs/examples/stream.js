@@ -6,7 +6,7 @@ export const stream = machine({
   initial: {
     log: { next: 0, events: new Map() },
     sequences: new Map(), // the next sequence number of each producer
-    offsets: new Map(), // the next position of each consumer
+    consumers: new Map(), // the next position of each consumer, its epoch, and whether events are kept for it
   },
   commands: {
     publish({ log, sequences }, { producer, sequence, data }) {
@@ -17,24 +17,36 @@ export const stream = machine({
       sequences.set(producer, sequence + 1);
       log.events.set(log.next++, { producer, data });
     },
-    subscribe({ log, offsets }, consumer, { epoch }) {
-      if (!offsets.has(consumer)) offsets.set(consumer, log.next - log.events.size);
-      return { from: offsets.get(consumer), epoch };
+    subscribe({ log, consumers }, consumer, context) {
+      const { offset = firstOf(log), epoch = context.epoch } = consumers.get(consumer) ?? {};
+      consumers.set(consumer, { offset, epoch, isSubscribed: offset >= firstOf(log) });
+      return { from: offset, epoch };
     },
     commit(state, { consumer, offset, epoch }, context) {
       if (epoch !== context.epoch) throw new Error('the offset is from before a restore');
-      if (offset > state.offsets.get(consumer)) state.offsets.set(consumer, offset);
+      const saved = state.consumers.get(consumer);
+      saved.offset = Math.max(saved.offset, offset);
       trim(state);
     },
     unsubscribe(state, consumer) {
-      state.offsets.delete(consumer);
+      // The offset stays, so that a consumer that returns learns of the gap.
+      if (state.consumers.has(consumer)) state.consumers.get(consumer).isSubscribed = false;
       trim(state);
+    },
+    reset({ log, consumers }, consumer, { epoch }) {
+      const offset = Math.max(consumers.get(consumer)?.offset ?? 0, firstOf(log));
+      consumers.set(consumer, { offset, epoch, isSubscribed: true });
     },
   },
 });
 
-/** Deletes the events that all consumers have handled. */
-function trim({ log, offsets }) {
-  const end = Math.min(log.next, ...offsets.values());
-  for (let first = log.next - log.events.size; first < end; first++) log.events.delete(first);
+/** Deletes the events that all subscribed consumers have handled. */
+function trim({ log, consumers }) {
+  const subscribed = [...consumers.values()].filter(({ isSubscribed }) => isSubscribed);
+  const end = Math.min(log.next, ...subscribed.map(({ offset }) => offset));
+  for (let first = firstOf(log); first < end; first++) log.events.delete(first);
+}
+
+function firstOf(log) {
+  return log.next - log.events.size;
 }

@@ -76,6 +76,11 @@ class StreamNode {
 
 afterEach(cleanUp);
 
+it('a consumer continues where it stopped, and is told of trimmed events and of a restore', async () => {
+  const script = fileURLToPath(new URL('stream-consumer.mjs', import.meta.url));
+  await new Subprocess([process.execPath, script], { cwd: await temporaryDirectory('consumer') }).result();
+});
+
 it.each(isLong ? ['raft', 'paxos'] : ['raft'])(
   `each event is in the stream once and in its producer's order, through kills and transfers, with %s`,
   { timeout: isLong ? 600_000 : 120_000 },
