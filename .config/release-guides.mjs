@@ -70,7 +70,7 @@ export async function runCounters(folder, engine, compile, install) {
     await install(packages);
     // The counters count faster here, and those of the two engines run at the same time.
     const faster = text.replace('1000)', '50)');
-    const program = engine === 'raft' ? faster : faster.replaceAll(/\b74([12]\d)\b/g, '75$1');
+    const program = engine === 'raft' ? faster : faster.replaceAll(/\b74(2\d)\b/g, '75$1');
     fs.writeFileSync(path.join(folder, `${name}.mts`), program);
     await compile(folder, [`${name}.mts`]);
     // n1 is down for long enough that the counter of the guide sends it a snapshot.

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'synod';
 
+// In production, STORE_URLS lists all members, separated by commas, so that the client can fail over.
 const client = connect(process.env.STORE_URLS ?? 'http://127.0.0.1:2379');
 process.once('SIGTERM', () => void client.close({ timeoutMs: 25_000 }));
 

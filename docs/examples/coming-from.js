@@ -1,6 +1,7 @@
 import { connect } from '@synod/etcd-client';
 
-const client = connect('http://127.0.0.1:2379');
+// In production, STORE_URLS lists all members, separated by commas, so that the client can fail over.
+const client = connect(process.env.STORE_URLS ?? 'http://127.0.0.1:2379');
 
 // An ephemeral node in ZooKeeper, a key with a session in Consul, a key with a lease in etcd3.
 const members = client.keys('members/', 'text');

@@ -10,7 +10,7 @@ const store = await embed({ id: 'n1', directory, serve: { port: 0 } });
 await store.client.keys('flags/').put('dark', true);
 
 const lock = await store.client.lock('restock');
-const other = connect(String(store.endpoint)); // Usually in another process.
+const other = connect(String(store.endpoint)); // Usually in another process, with the URLs of all nodes.
 console.log((await other.keys('flags/').get('dark'))?.value, await other.tryLock('restock')); // true undefined
 
 await Promise.all([lock.release(), other.close()]);

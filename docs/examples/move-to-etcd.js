@@ -1,10 +1,13 @@
 import { setInterval } from 'node:timers/promises';
 import * as synod from 'synod';
 
-const { ID: id = 'n1', DATA = 'data', PEERS = '{}', PORT = '0', OPS_TOKEN } = process.env;
+const { ID: id = 'n1', DATA = 'data/move', PEERS = '{}', PORT = '0', OPS_TOKEN } = process.env;
 const serve = { port: Number(PORT), operatorToken: OPS_TOKEN };
+const peers = JSON.parse(PEERS);
 
-const { client } = await synod.embed({ id, directory: `${DATA}/${id}`, peers: JSON.parse(PEERS), serve });
+const { client, failed, close } = await synod.embed({ id, directory: `${DATA}/${id}`, peers, serve });
+failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
+process.once('SIGTERM', () => void close({ timeoutMs: 25_000 }));
 
 await client.register('api', { address: `${id}.example.com:8080` }, { ttlMs: 3000, timeoutMs: 60_000 });
 void client.lead('scheduler', runJob, { ttlMs: 3000 });

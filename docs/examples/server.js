@@ -10,13 +10,14 @@ const peers = values.peers?.split(',').map((peer) => peer.split(':'));
 
 const store = await embed({
   id,
-  directory: `data/${id}`,
+  directory: `data/members/${id}`,
   ...(peers && { peers: Object.fromEntries(peers.map(([id, port]) => [id, `ws://127.0.0.1:${port}`])) }),
   ...(values.port && { address: `ws://127.0.0.1:${values.port}` }),
   ...(values.join && { join: `ws://127.0.0.1:${values.join}` }),
 });
+store.failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
 for (const signal of ['SIGINT', 'SIGTERM'])
-  process.once(signal, () => void store.close().finally(() => process.exit()));
+  process.once(signal, () => void store.close({ timeoutMs: 25_000 }).finally(() => process.exit()));
 
 await store.client.schedule('tick', '* * * * * *', ({ scheduledAt, token }) => {
   console.log(`${id} runs the job for ${scheduledAt.toISOString()} with token ${token}`);

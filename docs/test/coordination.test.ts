@@ -1,9 +1,11 @@
 /** Runs the examples of the guides in the section "Coordinate" against the built packages. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import {
   cleanUp,
+  needs,
   reserveAddress,
   reservePorts,
+  runCommand,
   Subprocess,
   temporaryDirectory,
   waitFor,
@@ -19,7 +21,8 @@ const lineCount = (code: string) => code.trimEnd().split('\n').length;
 /** Returns an example with free ports and a temporary directory. */
 async function localized(name: string): Promise<string> {
   let code = read(`examples/${name}.js`).replaceAll('data/', `${await temporaryDirectory(name)}/`);
-  for (const port of [7001, 7002, 7003]) code = code.replace(`127.0.0.1:${port}`, await reserveAddress());
+  for (const address of code.match(/127\.0\.0\.1:7\d+/g) ?? [])
+    code = code.replace(address, await reserveAddress());
   return code;
 }
 
@@ -41,9 +44,12 @@ async function onServer(code: string): Promise<string> {
 
 /** Makes the change that the guide "Leader election" describes. */
 function connecting(code: string): Promise<string> {
-  const [line = ''] = /^const client = connect.*$/m.exec(read('guide/leader-election.md')) ?? [];
+  const [lines = ''] = /^const client = connect.*\n.*/m.exec(read('guide/leader-election.md')) ?? [];
+  const local = lines.replace(/\[.*\]/, "['http://127.0.0.1:2379']");
   return onServer(
-    code.replace("{ embed } from 'synod'", "{ connect } from 'synod'").replace(/^.*await embed.*$/m, line),
+    code
+      .replace("{ embed } from 'synod'", "{ connect } from 'synod'")
+      .replace(/^.*await embed[\s\S]*SIGTERM.*$/m, local),
   );
 }
 
@@ -65,11 +71,46 @@ it('the job has at most 10 lines and is the first job of the README; the registr
   const job = read('examples/cron-job.js');
   expect(lineCount(read('examples/leader-election.js'))).toBeLessThanOrEqual(10);
   expect(lineCount(job)).toBeLessThanOrEqual(10);
-  expect(/#region schedule.*?```js\n(.*?)```/s.exec(read('../README.md'))?.[1]).toBe(job);
+  expect(/#region schedule.*?```js\n(.*?)```/s.exec(read('../README.md'))?.[1]).toBe(
+    job.replace('data/cron', 'data/report'),
+  );
   expect(lineCount(read('examples/service-discovery.js'))).toBeLessThanOrEqual(15);
 });
 
+it('the programs of different pages share no port and no directory', () => {
+  const guides = readdirSync(new URL('../guide', import.meta.url)).map((name) => `guide/${name}`);
+  const readmes = ['..', '../packages/raft', '../packages/paxos'].map((folder) => `${folder}/README.md`);
+  const used = [...guides, ...readmes].flatMap((page) => {
+    // This program joins the cluster of the tutorial.
+    const text = read(page).replace(read('examples/lock-service/replace-node.ts'), '');
+    return [...new Set(text.match(/ws:\/\/127\.0\.0\.1:7\d+|(?<=directory: .)data\/[\w${}-]+/g))];
+  });
+  expect(used).toEqual([...new Set(used)]);
+});
+
 describe.concurrent('the guide', () => {
+  describe.each([
+    ['cron-job', 'report for'],
+    ['leader-election', 'runs the job'],
+    ['service-discovery', 'hello from'],
+    ['stream-server', 'order 0'],
+  ])('with the program %s', (name, working) => {
+    it(...needs('Linux', 'closes at a deploy, and exits after a disk error'), async () => {
+      const code = (await localized(name)).replace(/, n2: .*'/, '');
+      const port = String(await reservePorts());
+      const first = start(code, 'n1', port);
+      await first.printed(working);
+      expect(await first.stop('SIGTERM')).toMatchObject({ code: 0 });
+
+      // An idle store does not use its disk.
+      const writes = "globalThis.setInterval(() => client.keys('').put('a', 1).catch(() => {}), 200);";
+      const second = start(code.replace(/await embed.*/, `$& ${writes}`), 'n1', port);
+      await waitFor('output', () => second.stdout !== '');
+      await runCommand('prlimit', `--pid=${second.child.pid}`, '--fsize=100:');
+      expect(await second.ended).toMatchObject({ code: 1, stderr: expect.stringContaining('EFBIG') });
+    });
+  });
+
   it('"Cron jobs" runs a job in one process', async () => {
     const job = start(await localized('cron-job'));
     await job.printed(/report for \d+-/);

@@ -36,7 +36,9 @@ it.each(['raft', 'paxos'])(
 
     await Promise.all([returned, ...added].map((node) => node.stop()));
     await expectCounting(ids.map(start), highestOf([returned, ...added]));
-    expect(JSON.parse(await readFile(new URL('data/n3/members.json', project), 'utf8'))).toMatchObject({
+    expect(
+      JSON.parse(await readFile(new URL(`data/${engine}/n3/members.json`, project), 'utf8')),
+    ).toMatchObject({
       engine,
     });
   },
@@ -45,7 +47,7 @@ it.each(['raft', 'paxos'])(
 async function readExample(engine: string) {
   const firstPort = await reservePorts(ids.length);
   const readme = await readFile(new URL(`../../packages/${engine}/README.md`, import.meta.url), 'utf8');
-  const page = readme.replaceAll(/:741(\d)/g, (_, at) => `:${firstPort + Number(at) - 1}`);
+  const page = readme.replaceAll(/:74[13](\d)/g, (_, at) => `:${firstPort + Number(at) - 1}`);
   const [, program = '', threePeers = ''] =
     /## A durable cluster.*?```js\n(.*?)```.*?```ts\n(.*?)\n```/s.exec(page) ?? [];
   return { program: program.replace('setTimeout(1000)', 'setTimeout(50)'), threePeers };

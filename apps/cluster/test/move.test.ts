@@ -53,14 +53,19 @@ const runsOf = (instances: readonly Subprocess[]) =>
 const listedBy = ({ stdout }: Subprocess) =>
   [...stdout.matchAll(/instances: (.*)\n/g)].at(-1)?.[1]?.match(/n\d/g);
 
-test('a running application moves by one command and one changed line', async () => {
+test('a running application moves by one command and a change from embed to connect', async () => {
   const [etcd, { data, port, peers, source }] = await Promise.all([startEtcd(), cluster()]);
   const before = await fs.readFile(new URL('examples/move-to-etcd.js', docs), 'utf8');
-  const [line = ''] =
-    /^const client = synod.connect.*/m.exec(
+  const [lines = ''] =
+    /^const client = synod.connect.*\n.*/m.exec(
       await fs.readFile(new URL('guide/move-to-etcd.md', docs), 'utf8'),
     ) ?? [];
-  const after = before.replace(/^.*synod\.embed.*$/m, line.replace('http://etcd.example.com:2379', etcd));
+  // The first member in the list is down.
+  const connecting = lines
+    .replace('etcd1.example.com:2379', await reserveAddress())
+    .replace('http://etcd2.example.com:2379', etcd)
+    .replace('etcd3.example.com:2379', await reserveAddress());
+  const after = before.replace(/^.*synod\.embed.*\n.*\n.*/m, connecting);
   const start = (code: string, ID: string, at: number) =>
     new Subprocess([process.execPath, '--input-type=module', '-e', code], {
       cwd: docs,

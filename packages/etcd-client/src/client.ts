@@ -190,7 +190,7 @@ export interface Client extends AsyncDisposable {
  * @throws InvalidArgumentError when an endpoint or an option is not valid.
  * @example
  * ```ts
- * await using client = connect(['http://10.0.0.1:2379', 'http://10.0.0.2:2379']);
+ * await using client = connect(['http://10.0.0.1:2379', 'http://10.0.0.2:2379', 'http://10.0.0.3:2379']);
  * await client.keys('flags/').put('dark', true);
  * ```
  */

@@ -5,7 +5,7 @@
  * ```ts
  * import { connect } from '@synod/etcd-client';
  *
- * const client = connect('http://127.0.0.1:2379');
+ * const client = connect(['http://10.0.0.1:2379', 'http://10.0.0.2:2379', 'http://10.0.0.3:2379']);
  * await client.lead('scheduler', ({ signal, token }) => runJobs(signal, token));
  * ```
  *

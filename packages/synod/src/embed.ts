@@ -23,6 +23,7 @@ const loadStore = () => loadCode('the store', () => import('@synod/etcd-server/i
  * ```ts
  * const peers = { n1: 'ws://10.0.0.1:7000', n2: 'ws://10.0.0.2:7000', n3: 'ws://10.0.0.3:7000' };
  * await using store = await embed({ id: 'n1', directory: 'data', peers, token: process.env.SYNOD_TOKEN });
+ * store.failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
  * await store.client.lead('scheduler', ({ signal, token }) => runJobs(signal, token));
  * ```
  */

@@ -1,7 +1,8 @@
 export async function register() {
   if (process.env.NEXT_RUNTIME === 'nodejs') {
     const { openStore } = await import('./store.js');
-    const { client } = await openStore();
+    const { client, failed } = await openStore();
+    failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
     await client.schedule('invoices', '0 3 * * *', (run) => console.log('invoices for', run.scheduledAt));
   }
 }

@@ -1,3 +1,3 @@
 import { embed } from 'synod';
 
-export const openStore = () => embed({ id: 'n1', directory: 'data' });
+export const openStore = () => embed({ id: 'n1', directory: 'data/next' });

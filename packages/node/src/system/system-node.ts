@@ -33,6 +33,7 @@ export interface SystemNodeOptions<Result>
  * ```ts
  * const peers = { n1: 'ws://127.0.0.1:7001', n2: 'ws://127.0.0.1:7002', n3: 'ws://127.0.0.1:7003' };
  * const node = await openSystemNode({ id: 'n1', directory: 'data/n1', peers, machine });
+ * node.failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
  * await node.retry(() => node.submit(command));
  * ```
  */

@@ -132,10 +132,12 @@ async function runReadme(engine: EngineName, position: number, script: Applicati
     engine,
     calmMs,
     log: (line) => lines.push(line),
-    // The programs do not handle signals, so a shutdown ends them at once.
+    // The programs get no signals here, so a shutdown ends them at once.
     createApplication: () => (process) =>
       Promise.race([
-        program(modules, { argv: ['node', 'program.mjs', process.host.id] }).then(() => process.stopping),
+        program(modules, { argv: ['node', 'program.mjs', process.host.id], once() {} }).then(
+          () => process.stopping,
+        ),
         process.stopping,
       ]),
   });
