@@ -71,7 +71,7 @@ describe('an invalid set of endpoints', () => {
   it('-0 is 0: drained', () => {
     const balancer = leastRequest([]);
     balancer.update([{ id: 'a', weight: -0 }]);
-    expect(balancer.status()).toEqual([
+    expect(balancer.status()).toMatchObject([
       { endpoint: { id: 'a', weight: -0 }, weight: 0, share: 1, inFlight: 0 },
     ]);
     expect(balancer.pick(at(0))).toEqual({ type: 'none', reason: 'drained' });
@@ -96,7 +96,7 @@ describe('the end of a pick', () => {
     balancer.update([]);
     balancer.done(early, success());
     balancer.update([{ id: 'b' }]);
-    expect(balancer.status()).toEqual([{ endpoint: { id: 'b' }, weight: 1, share: 1, inFlight: 0 }]);
+    expect(balancer.status()).toMatchObject([{ endpoint: { id: 'b' }, weight: 1, share: 1, inFlight: 0 }]);
     balancer.update([{ id: 'a' }, { id: 'b' }]);
     expect(balancer.status().map(({ inFlight }) => inFlight)).toEqual([0, 1]);
     balancer.done(late, success());

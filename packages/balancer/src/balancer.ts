@@ -3,8 +3,16 @@
  * that a strategy only has to choose. It does no I/O and has no clock.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseFunctions, parseKnown, parseObject, parseString } from '@synod/core/toolkit';
-import { type Endpoint, type EndpointStatus, noSlot, type Slot } from './endpoint.js';
+import {
+  describeValue,
+  parseChoice,
+  parseFunctions,
+  parseKnown,
+  parseObject,
+  parseString,
+} from '@synod/core/toolkit';
+import { type Endpoint, noSlot, type Slot } from './endpoint.js';
+import { type EndpointStatus, explainTraffic } from './endpoint-status.js';
 import { EndpointHealth } from './health/endpoint-health.js';
 import type { Health } from './health/health.js';
 import { MonotonicClock } from './monotonic-clock.js';
@@ -33,6 +41,8 @@ export interface BalancerOptions<E extends Endpoint = Endpoint> {
    */
   readonly health?: Health | false | undefined;
 }
+
+const resultsOfAnswers = ['success', 'error', 'cancelled'];
 
 const none = {
   empty: Object.freeze<NoEndpoint>({ type: 'none', reason: 'empty' }),
@@ -126,15 +136,20 @@ export class Balancer<E extends Endpoint = Endpoint> {
   }
 
   /**
-   * Reports that a good answer has begun, such as a stream that may stay open for hours. The endpoint's health is
-   * credited with a success at once, and the request stays in flight until {@link done}. Optional for short answers.
+   * Reports that an answer has begun, such as a stream that may stay open for hours. The endpoint is credited with it
+   * at once, and the request stays in flight until {@link done}. Optional for short answers.
    *
+   * @param result - The result of the request if its answer arrives completely. For a failure, call {@link done}.
    * @returns `false`, without any effect, when the pick was answered before, has ended, or belongs to another balancer.
+   * @throws InvalidArgumentError when the result is not one of the allowed values.
    */
-  answered(pick: Pick<E>): boolean {
+  answered(pick: Pick<E>, result: 'success' | 'error' | 'cancelled' = 'success'): boolean {
     checkPick(pick);
+    parseChoice(result, 'the result of an answer', resultsOfAnswers);
     if (!pick.answer(this)) return false;
-    if (this.#table.rows[pick.slot]?.isListed) this.#health?.answered?.(pick.slot);
+    if (!this.#table.rows[pick.slot]?.isListed) return true;
+    this.#health?.answered?.(pick.slot);
+    if (result === 'success') this.#strategy.answered?.(pick.slot);
     return true;
   }
 
@@ -159,19 +174,45 @@ export class Balancer<E extends Endpoint = Endpoint> {
     const nowMs = this.#clock.lenientAt(outcome.nowMs);
     const { slot } = pick;
     this.#table.count(slot, -1);
-    if (!this.#table.rows[slot]?.isListed) return true;
+    const row = this.#table.rows[slot];
+    if (!row?.isListed) return true;
     const latencyMs = latencyOf(pick, outcome, nowMs);
+    row.statistics.add(result, latencyMs);
     try {
-      this.#strategy.ended?.(slot, result, latencyMs, nowMs);
+      this.#strategy.ended?.(slot, result, latencyMs, nowMs, pick);
     } finally {
-      this.#health?.ended?.(slot, result, latencyMs, nowMs, pick.isAnswered);
+      this.#health?.ended?.(slot, result, latencyMs, nowMs, pick);
     }
     return true;
   }
 
-  /** Returns a copy of the state of each endpoint, in the order of the set. */
+  /**
+   * Returns the requests of each endpoint, its weight in effect and the reason for it, in the order of the set. The
+   * result is a copy, as of the latest time given to any method.
+   */
   status(): readonly EndpointStatus<E>[] {
-    return this.#table.status();
+    const explanations = this.#strategy.explain?.(this.#clock.lenientAt(Number.NaN));
+    return this.#table.slots.flatMap((slot) => {
+      const row = this.#table.rows[slot];
+      if (row === undefined) return [];
+      const { endpoint, weight, share, inFlight } = row;
+      const { requests, latencyMs } = row.statistics;
+      const { effectiveWeight, reason } = explainTraffic(
+        row,
+        this.#health?.explain?.(slot),
+        explanations?.get(slot),
+      );
+      return {
+        endpoint,
+        weight,
+        share,
+        effectiveWeight,
+        reason,
+        inFlight,
+        requests: { ...requests },
+        latencyMs,
+      };
+    });
   }
 
   /** Chooses among the healthy endpoints, for a retry first among those without a recent failure; then among the rest. */

@@ -37,18 +37,6 @@ export type Slot = number;
 /** Stands for no endpoint. */
 export const noSlot: Slot = -1;
 
-/** Snapshot of the state that a balancer keeps for one endpoint. */
-export interface EndpointStatus<E extends Endpoint = Endpoint> {
-  /** The endpoint, as passed to the last update. */
-  readonly endpoint: E;
-  /** Configured weight; 1 if none was given. */
-  readonly weight: number;
-  /** Factor that the health policy applies to the weight: 0 (not picked) to 1 (full weight). */
-  readonly share: number;
-  /** Picks of this endpoint that have not ended. */
-  readonly inFlight: number;
-}
-
 /**
  * Validates a set of endpoints before it is applied.
  *

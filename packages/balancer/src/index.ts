@@ -29,13 +29,13 @@ export { Random } from '@synod/core';
 export { Balancer, type BalancerOptions } from './balancer.js';
 export {
   type Endpoint,
-  type EndpointStatus,
   noSlot,
   priorityMax,
   type Slot,
   weightMax,
   weightMin,
 } from './endpoint.js';
+export type { EndpointStatus, Explanation } from './endpoint-status.js';
 export { ActiveChecks, type ActiveChecksOptions } from './health/active-checks.js';
 export { EndpointHealth, type EndpointHealthStatus } from './health/endpoint-health.js';
 export type { Health, HealthVerdicts } from './health/health.js';

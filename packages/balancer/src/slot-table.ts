@@ -4,7 +4,8 @@
  * therefore keep their own state in arrays by slot, and a pick needs no lookup by id.
  */
 import { parseNumber } from '@synod/core/toolkit';
-import { checkEndpoints, type Endpoint, type EndpointStatus, noSlot, type Slot } from './endpoint.js';
+import { checkEndpoints, type Endpoint, noSlot, type Slot } from './endpoint.js';
+import { RequestStatistics } from './endpoint-status.js';
 import type { HealthVerdicts } from './health/health.js';
 
 /** State of one endpoint. */
@@ -15,6 +16,7 @@ interface Row<E extends Endpoint> {
   /** Weight times share; 0 while the endpoint is not in the set or is excluded from the current pick. */
   effective: number;
   inFlight: number;
+  readonly statistics: RequestStatistics;
   /** Whether the endpoint is in the set. If not, its slot is kept only for its requests in flight. */
   isListed: boolean;
 }
@@ -129,13 +131,6 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
     this.#free.push(slot);
   }
 
-  /** Returns the state of each endpoint of the set. */
-  status(): readonly EndpointStatus<E>[] {
-    return this.slots
-      .flatMap((slot) => this.rows[slot] ?? [])
-      .map(({ endpoint, weight, share, inFlight }) => ({ endpoint, weight, share, inFlight }));
-  }
-
   /** Adds an endpoint to the set or updates it, and returns its slot. */
   #put(endpoint: E): Slot {
     const slot = this.#slotById.get(endpoint.id) ?? this.#free.pop() ?? this.rows.length;
@@ -144,7 +139,16 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
     const weight = (endpoint.weight ?? 1) + 0;
     const share = known?.isListed ? known.share : 1;
     const inFlight = known?.inFlight ?? 0;
-    this.rows[slot] = { endpoint, weight, share, effective: weight * share, inFlight, isListed: true };
+    const statistics = known?.isListed ? known.statistics : new RequestStatistics();
+    this.rows[slot] = {
+      endpoint,
+      weight,
+      share,
+      effective: weight * share,
+      inFlight,
+      statistics,
+      isListed: true,
+    };
     this.#slotById.set(endpoint.id, slot);
     return slot;
   }

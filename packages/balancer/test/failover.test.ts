@@ -131,6 +131,23 @@ it.each([
   expect(attempts).toBeLessThanOrEqual(attemptsMax);
 });
 
+it('a request that has tried every server takes nothing from the budget', async () => {
+  const budget = new RetryBudget({ retriesPerRequest: 0 });
+  const before = budget.left(0);
+  const fetch = async () => new Response(null, { status: 503 });
+  await balancedFetch(['http://a', { url: 'http://b', weight: 0 }], { budget, fetch, nowMs: () => 0 })('/');
+  expect(budget.left(0)).toBe(before);
+});
+
+it.each([[{ 'X-One': '1' }], [[['X-One', '1']]]])(
+  'fetch gets headers in the form and case of the caller: %j',
+  async (headers) => {
+    const fetch = async (_: unknown, init?: RequestInit) => Response.json(init?.headers);
+    const response = await balancedFetch(['http://a'], { fetch })('/', untyped({ headers }));
+    expect(await response.json()).toEqual(headers);
+  },
+);
+
 it('the default strategy respects priorities', async () => {
   const fetch = async (url: unknown) => new Response(String(url));
   const client = balancedFetch([{ url: 'http://far', priority: 1 }, 'http://near'], { fetch });

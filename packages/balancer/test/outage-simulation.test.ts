@@ -160,14 +160,19 @@ class Run {
     throw signal?.reason ?? { code: errorCodes[outage.fault] };
   }
 
-  /** A dead server may get a trial every ten seconds, and up to three when the client finds that a total outage is over. */
+  /**
+   * A server that hangs may get a trial every ten seconds, and one that fails at once after 1, 2, 3, … seconds. Either may
+   * get up to three more when the client finds that a total outage is over.
+   */
   #checkLate(server: SimulatedServer, outage: Outage): void {
     if (outage.failures < failuresToLeave) return;
     if (!this.#servers.some((each) => each.hasAnswered && !outageOf(each, this.#nowMs))) return;
     const recoveries = this.#servers
       .flatMap(({ outages }) => outages)
       .filter(({ untilMs }) => untilMs > outage.fromMs && untilMs <= this.#nowMs);
-    const allowed = Math.ceil((this.#nowMs - outage.fromMs) / 10_000) + Math.min(1 + recoveries.length, 3);
+    const seconds = (this.#nowMs - outage.fromMs) / 1000;
+    const trials = outage.fault === 'hangs' ? Math.ceil(seconds / 10) : Math.ceil(Math.sqrt(2 * seconds));
+    const allowed = trials + Math.min(1 + recoveries.length, 3);
     if (++outage.lateAttempts > allowed)
       this.violations.push(
         `${server.url} still gets requests at ${this.#nowMs} ms: ${JSON.stringify(outage)}`,

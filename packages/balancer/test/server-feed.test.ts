@@ -39,6 +39,16 @@ it('ends the wait for the first set by the signal, after ten seconds, or with th
   await expect(ask()).rejects.toThrow('denied');
 });
 
+it('does not wait for the first set if the request is aborted already', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const failed = vi.fn();
+  following()
+    .get('/', { signal: AbortSignal.abort('stop') })
+    .catch(failed);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(failed).toHaveBeenCalledWith('stop');
+});
+
 it('stops following when it is closed', async () => {
   const { source, get, ask } = following();
   source.write(['http://a']);

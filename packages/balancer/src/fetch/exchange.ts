@@ -71,7 +71,7 @@ export class Exchange {
     if (this.latencyMs === undefined) return;
     this.#balancing.silentServers.beforeStatus.answered(this.#pick.endpoint.id, this.latencyMs);
     const { balancer, runGuarded } = this.#balancing;
-    runGuarded(() => balancer.answered(this.#pick));
+    runGuarded(() => balancer.answered(this.#pick, resultOfStatus(this.#status)));
   }
 
   /**
@@ -129,7 +129,7 @@ export class Exchange {
 }
 
 /** Returns the result for an error status that is not a failure of the server. */
-function resultOfStatus(status: number): Outcome['result'] | undefined {
+function resultOfStatus(status: number): 'error' | 'cancelled' | undefined {
   if (status >= 500 || status === 429) return 'error';
   return status >= 400 ? 'cancelled' : undefined;
 }

@@ -32,13 +32,18 @@ class Fleet {
   }
 
   /** Sends requests. `fails` decides for each endpoint whether its requests fail. */
-  serve(requests: number, fails: (id: string) => boolean): Map<string, number> {
+  serve(requests: number, fails: (id: string) => boolean, failureMs = 0): Map<string, number> {
     const served = new Map<string, number>();
     for (let request = 0; request < requests; request++) {
       const pick = this.pick();
       const { id } = pick.endpoint;
       served.set(id, (served.get(id) ?? 0) + 1);
-      this.balancer.done(pick, { result: fails(id) ? 'failure' : 'success', nowMs: this.nowMs });
+      const result = fails(id) ? 'failure' : 'success';
+      this.balancer.done(pick, {
+        result,
+        nowMs: this.nowMs,
+        latencyMs: result === 'failure' ? failureMs : 0,
+      });
     }
     return served;
   }
@@ -53,7 +58,7 @@ describe('an endpoint that fails several times in a row', () => {
     const fleet = new Fleet();
     fleet.serve(50, (id) => id === 'a');
     expect(fleet.events).toEqual([
-      { type: 'ejected', id: 'a', nowMs: 0, reason: 'consecutiveFailures', forMs: 30_000 },
+      { type: 'ejected', id: 'a', nowMs: 0, reason: 'consecutiveFailures', forMs: 1000 },
     ]);
     expect(fleet.serve(90, () => false).has('a')).toBe(false);
   });
@@ -70,39 +75,43 @@ describe('an endpoint that fails several times in a row', () => {
   it('returns after the ejection time with one trial request, and completely after a success', () => {
     const fleet = new Fleet();
     fleet.serve(50, (id) => id === 'a');
-    fleet.nowMs = 30_000;
+    fleet.nowMs = 999;
     expect(fleet.serve(20, () => false).has('a')).toBe(false);
-    fleet.nowMs = 40_000;
+    fleet.nowMs = 1000;
     const open = Array.from({ length: 20 }, () => fleet.pick());
     expect(open.filter(({ endpoint }) => endpoint.id === 'a')).toHaveLength(1);
     expect(fleet.state('a')).toBe('trial');
-    for (const pick of open) fleet.balancer.done(pick, { result: 'success', nowMs: 40_000 });
+    for (const pick of open) fleet.balancer.done(pick, { result: 'success', nowMs: 1000 });
     expect(fleet.state('a')).toBe('fit');
     expect(fleet.serve(20, () => false).get('a')).toBe(2);
   });
 
-  it('is ejected for longer after each failed trial, up to five minutes', () => {
-    const fleet = new Fleet();
-    const fails = (id: string) => id === 'a';
-    fleet.serve(50, fails);
-    for (let minute = 1; minute < 120; minute++) {
-      fleet.nowMs = minute * 60_000;
-      fleet.serve(20, fails);
-    }
-    const lengths = fleet.events.flatMap((event) => (event.type === 'ejected' ? [event.forMs] : []));
-    expect(lengths.slice(0, 11)).toEqual([
-      30_000, 60_000, 90_000, 120_000, 150_000, 180_000, 210_000, 240_000, 270_000, 300_000, 300_000,
-    ]);
-    expect(fleet.events.at(-1)).toMatchObject({ reason: 'trialFailed' });
-  });
+  it.each([
+    [1, [1, 2, 3, 4, 5, 6]],
+    [100, [4, 16, 46, 76, 106, 136, 166, 196, 226, 256, 286, 300, 300]],
+  ])(
+    'is ejected for longer after each trial that fails in %i ms, up to five minutes',
+    (failureMs, seconds) => {
+      const fleet = new Fleet();
+      const fails = (id: string) => id === 'a';
+      fleet.serve(50, fails, failureMs);
+      for (let minute = 1; minute < 120; minute++) {
+        fleet.nowMs = minute * 60_000;
+        fleet.serve(20, fails, failureMs);
+      }
+      const lengths = fleet.events.flatMap((event) => (event.type === 'ejected' ? [event.forMs] : []));
+      expect(lengths.slice(0, seconds.length).map((ms) => ms / 1000)).toEqual(seconds);
+      expect(fleet.events.at(-1)).toMatchObject({ reason: 'trialFailed' });
+    },
+  );
 
-  it('reduces its ejection count by one in each interval without an ejection', () => {
+  it('is ejected as briefly as at first after intervals without an ejection', () => {
     const fleet = new Fleet({ trialRequests: false });
     fleet.serve(50, (id) => id === 'a');
     for (fleet.nowMs = 0; fleet.nowMs < 60_000; fleet.nowMs += 10_000) fleet.serve(10, () => false);
     fleet.serve(50, (id) => id === 'a');
     const lengths = fleet.events.flatMap((event) => (event.type === 'ejected' ? [event.forMs] : []));
-    expect(lengths).toEqual([30_000, 30_000]);
+    expect(lengths).toEqual([1000, 1000]);
   });
 });
 
@@ -140,9 +149,9 @@ describe('outlier detection at the end of an interval', () => {
     fleet.nowMs = 10_000;
     fleet.serve(1, () => false);
     expect(fleet.events).toEqual([
-      { type: 'ejected', id: 'c', nowMs: 10_000, reason: 'successRate', forMs: 30_000 },
+      { type: 'ejected', id: 'c', nowMs: 10_000, reason: 'successRate', forMs: 4000 },
     ]);
-    expect(fleet.health.status()[2]).toMatchObject({ successRate: 0.75, ejectedUntilMs: 40_000 });
+    expect(fleet.health.status()[2]).toMatchObject({ successRate: 0.75, ejectedUntilMs: 14_000 });
   });
 
   it('ejects none with 99 requests or four endpoints', () => {
@@ -200,6 +209,32 @@ it('a late success of a request from before the ejection does not end it', () =>
   expect(fleet.state('a')).toBe('ejected');
 });
 
+it('a late failure of a request from before the ejection is not taken for the trial', () => {
+  const fleet = new Fleet({}, ['a']);
+  const early = fleet.pick();
+  fleet.serve(5, () => true);
+  fleet.nowMs = 1000;
+  fleet.pick();
+  fleet.balancer.done(early, { result: 'failure', nowMs: 1000 });
+  expect(fleet.health.status()).toMatchObject([{ state: 'trial', share: 0 }]);
+});
+
+it('the failures before an ejection do not cause another one by the success rate', () => {
+  const fleet = new Fleet();
+  fleet.serve(50, (id) => id === 'a');
+  for (fleet.nowMs of [1000, 10_000]) fleet.serve(1000, () => false);
+  expect(fleet.events.map(({ type }) => type)).toEqual(['ejected', 'returned']);
+});
+
+it('a slow start begins at the time of the mark', () => {
+  const fleet = new Fleet({ slowStart: { windowMs: 10_000 } });
+  fleet.health.mark('a', false);
+  fleet.health.mark('a', true, 60_000);
+  fleet.nowMs = 65_000;
+  fleet.pick();
+  expect(fleet.health.status()[0]?.share).toBe(0.5);
+});
+
 it('a retry avoids endpoints whose latest request failed', () => {
   const fleet = new Fleet();
   fleet.serve(10, (id) => id !== 'e');
@@ -211,7 +246,7 @@ it.each([
   [1000, 10],
   [100, 1],
 ])('with nine of ten ejected and %s requests per interval, %s get requests in the next', (requests, used) => {
-  const fleet = new Fleet();
+  const fleet = new Fleet({ ejection: { ejectionMs: 30_000 } });
   fleet.serve(requests, (id) => id !== 'j');
   fleet.nowMs = 10_000;
   expect(fleet.serve(20, () => false).size).toBe(used);

@@ -8,7 +8,8 @@
  */
 import { guarded, parseChoice } from '@synod/core/toolkit';
 import type { Slot } from '../endpoint.js';
-import type { Outcome } from '../pick.js';
+import { percent } from '../endpoint-status.js';
+import type { Outcome, Pick } from '../pick.js';
 import { isNumber } from '../value-checks.js';
 import type { Health, HealthVerdicts } from './health.js';
 import {
@@ -28,12 +29,26 @@ type Reason = Extract<HealthEvent, { readonly type: 'ejected' }>['reason'];
  */
 const requestsPerEarlyTrial = 100;
 
+/** Factor by which ejections grow if a trial is costly, such as a timeout. Otherwise they grow by `ejectionMs`. */
+const costlyGrowth = 4;
+/** Limit of that growth, as a multiple of `ejectionMs`. */
+const costlyStepMax = 30;
+/** A failure is quick if it takes at most this much longer than the endpoint's latest answer, up to a limit. */
+const quickMarginMs = 25;
+const quickMsMax = 250;
+
+const ejectionCauses: Readonly<Record<Reason, string>> = {
+  consecutiveFailures: 'failures in a row',
+  successRate: 'a low success rate',
+  trialFailed: 'a failed trial request',
+};
+
 /** Health of one endpoint. */
 export interface EndpointHealthStatus {
   /** Id of the endpoint. */
   readonly id: string;
   /**
-   * - `fit`: gets its full weight.
+   * - `fit`: health does not reduce its weight. The strategy still may, which `Balancer.status()` shows.
    * - `starting`: in slow start; gets a growing fraction of its weight.
    * - `trial`: returned from an ejection; gets few requests until one has succeeded.
    * - `ejected`: gets requests only as a last resort, because of its failures.
@@ -50,7 +65,7 @@ export interface EndpointHealthStatus {
   readonly ejectedUntilMs?: number;
   /** Failures in a row. */
   readonly failuresInARow: number;
-  /** Fraction of requests that succeeded in the latest interval that had requests. */
+  /** Fraction of requests without an error or failure, in the latest interval that had requests. Only failures eject. */
   readonly successRate?: number;
 }
 
@@ -71,6 +86,8 @@ export class EndpointHealth implements Health {
   #verdicts: HealthVerdicts | undefined;
   #sweptAtMs: number | undefined;
   #steppedAtMs = 0;
+  /** No ejection ends before this time. */
+  #nextReturnAtMs = Number.POSITIVE_INFINITY;
   /** The records by state, because a set can have thousands of endpoints. */
   readonly #fit = new Set<EndpointRecord>();
   readonly #ejected = new Set<EndpointRecord>();
@@ -158,6 +175,7 @@ export class EndpointHealth implements Health {
         this.#sweep(intervals);
       }
     }
+    if (nowMs >= this.#nextReturnAtMs) this.#readmitDue();
     if (
       slowStart !== undefined &&
       this.#starting.size > 0 &&
@@ -205,26 +223,59 @@ export class EndpointHealth implements Health {
   ended(
     slot: Slot,
     result: Outcome['result'],
-    _latencyMs?: number,
-    _nowMs?: number,
-    wasAnswered = false,
+    latencyMs: number,
+    nowMs: number,
+    { isAnswered, pickedAtMs }: Pick,
   ): void {
     const record = this.#records.get(slot);
     if (record === undefined) return;
-    if (!wasAnswered && record.isOnTrial && record.trialInFlight > 0) record.trialInFlight--;
-    const isComplete = result === 'success' || result === 'error';
-    if (isComplete) record.forgetBrokenAnswers();
-    if (result === 'failure' && wasAnswered) record.countBrokenAnswer();
-    if (isComplete && !wasAnswered) this.#succeeded(record);
-    else if (result === 'failure') this.#failed(record);
+    this.#nowMs = Math.max(this.#nowMs, nowMs);
+    // A request can outlast an ejection. It is then no trial, and its result is out of date.
+    if (pickedAtMs >= record.returnedAtMs) this.#judge(record, result, latencyMs, isAnswered);
     if (record.isOnTrial || this.#settings.inFlightMax !== undefined) this.#write(record);
   }
 
+  /** {@inheritDoc Health.explain} */
+  explain(slot: Slot): string | undefined {
+    const record = this.#records.get(slot);
+    if (record === undefined) return undefined;
+    if (this.#isAtLimit(record)) return `Busy: at its limit of ${this.#settings.inFlightMax} in flight.`;
+    if (this.#inPanic)
+      return `Panic mode: too few are healthy, so ${this.#settings.usesAllInPanic ? 'all are' : 'none is'} used.`;
+    const lastResort = this.#fit.size === 0 ? ' Used as a last resort.' : '';
+    switch (this.#stateOf(record)) {
+      case 'unhealthy':
+        return `Marked unhealthy.${this.#settings.isMarkedLastResort ? lastResort : ''}`;
+      case 'ejected':
+        return `Ejected for ${Number((record.ejectionMs / 1000).toFixed(1))} s after ${ejectionCauses[record.ejectionReason]}.${lastResort}`;
+      case 'trial':
+        return 'On trial after an ejection.';
+      case 'starting':
+        return `In slow start, at ${percent(this.#verdicts?.shareOf(slot) ?? 1)}.`;
+      case 'fit':
+        return undefined;
+    }
+  }
+
+  #judge(record: EndpointRecord, result: Outcome['result'], latencyMs: number, wasAnswered: boolean): void {
+    if (!wasAnswered && record.isOnTrial && record.trialInFlight > 0) record.trialInFlight--;
+    if (result === 'failure') {
+      if (wasAnswered) record.countBrokenAnswer();
+      // The latency of a broken answer does not include the wait for its body.
+      this.#failed(record, wasAnswered || !record.isQuick(latencyMs));
+    } else if (result !== 'cancelled') {
+      record.forgetBrokenAnswers();
+      record.latestLatencyMs = latencyMs;
+      if (!wasAnswered) this.#succeeded(record);
+      if (result === 'error') record.errors++;
+    }
+  }
+
   #succeeded(record: EndpointRecord): void {
+    // The success of a request that was sent before the ejection does not end it.
+    if (record.wasPickedWhileEjected || record.isOnTrial) this.#recovered(record);
     record.successes++;
     record.failuresInARow = record.brokenAnswers;
-    // The success of a request that was sent before the ejection does not end it.
-    if (record.wasPickedWhileEjected) this.#recovered(record);
     if (!record.isOnTrial) return;
     record.isOnTrial = false;
     record.trialInFlight = 0;
@@ -233,24 +284,25 @@ export class EndpointHealth implements Health {
   }
 
   /**
-   * Ends the ejection of an endpoint that has answered. If no other endpoint is fit, the failures probably had a common
-   * cause, such as this client's network. Then all get a trial, so that this one does not get the whole load.
+   * Ends the ejection of an endpoint that has answered. If all others are unfit or on trial, the failures probably had a
+   * common cause, such as this client's network. Then all get a trial, so that this one does not get the whole load.
    */
   #recovered(record: EndpointRecord): void {
-    for (const each of this.#fit.size === 0 ? [...this.#records.values()] : [record])
+    const isFirst = [...this.#fit].every(({ isOnTrial }) => isOnTrial);
+    for (const each of isFirst ? [...this.#ejected] : [record])
       if (each.ejectedAtMs !== undefined) this.#readmit(each);
   }
 
-  #failed(record: EndpointRecord): void {
+  #failed(record: EndpointRecord, isCostly: boolean): void {
     const { ejection } = this.#settings;
     record.failures++;
     record.failuresInARow++;
     // Ignore failures once the endpoint is ejected: they reveal nothing new.
     if (ejection === undefined || record.ejectedAtMs !== undefined) return;
-    if (record.isOnTrial) return this.#eject(record, 'trialFailed');
+    if (record.isOnTrial) return this.#eject(record, 'trialFailed', isCostly);
     const { consecutiveFailures } = ejection;
     if (consecutiveFailures !== undefined && record.failuresInARow >= consecutiveFailures && this.#mayEject())
-      this.#eject(record, 'consecutiveFailures');
+      this.#eject(record, 'consecutiveFailures', isCostly);
   }
 
   /** Evaluates the interval that has ended (gRPC A50, "Outlier Detection Behavior"). */
@@ -264,9 +316,17 @@ export class EndpointHealth implements Health {
     this.#ejectBySuccessRate(records);
     for (const record of records) {
       record.closeInterval();
-      if (record.ejectedAtMs === undefined) record.ejections = Math.max(0, record.ejections - intervals);
-      else if (this.#nowMs > record.ejectedAtMs + (endsEarly ? 0 : this.#ejectionMs(record)))
-        this.#readmit(record);
+      if (record.ejectedAtMs === undefined) record.forgetEjections(intervals);
+      else if (endsEarly && this.#nowMs > record.ejectedAtMs) this.#readmit(record);
+    }
+  }
+
+  #readmitDue(): void {
+    this.#nextReturnAtMs = Number.POSITIVE_INFINITY;
+    for (const record of this.#ejected) {
+      const untilMs = (record.ejectedAtMs ?? 0) + record.ejectionMs;
+      if (this.#nowMs >= untilMs) this.#readmit(record);
+      else this.#nextReturnAtMs = Math.min(this.#nextReturnAtMs, untilMs);
     }
   }
 
@@ -277,7 +337,7 @@ export class EndpointHealth implements Health {
     for (const record of records) {
       if (!this.#mayEject()) return;
       if (record.ejectedAtMs === undefined && isBelowSuccessRate(record, bound, rule))
-        this.#eject(record, 'successRate');
+        this.#eject(record, 'successRate', true);
     }
   }
 
@@ -290,20 +350,26 @@ export class EndpointHealth implements Health {
     return this.#ejected.size / this.#records.size < most;
   }
 
-  #eject(record: EndpointRecord, reason: Reason): void {
+  #eject(record: EndpointRecord, reason: Reason, isCostly: boolean): void {
+    const forMs = this.#nextEjectionMs(record.ejectionMs, isCostly);
+    this.#nextReturnAtMs = Math.min(this.#nextReturnAtMs, this.#nowMs + forMs);
+    record.ejectionMs = forMs;
+    record.ejectionReason = reason;
     record.ejectedAtMs = this.#nowMs;
     record.ejections++;
     record.isOnTrial = false;
     record.trialInFlight = 0;
     record.startedAtMs = undefined;
     this.#classify(record);
-    const forMs = this.#ejectionMs(record);
     this.#emit({ type: 'ejected', id: record.id, nowMs: this.#nowMs, reason, forMs });
     this.#updateShare(record);
   }
 
   #readmit(record: EndpointRecord): void {
     record.ejectedAtMs = undefined;
+    record.returnedAtMs = this.#nowMs;
+    // The failures that caused this ejection must not cause another one by the success rate.
+    record.closeInterval();
     record.wasPickedWhileEjected = false;
     this.#classify(record);
     record.failuresInARow = 0;
@@ -313,9 +379,12 @@ export class EndpointHealth implements Health {
     this.#updateShare(record);
   }
 
-  #ejectionMs({ ejections }: EndpointRecord): number {
+  #nextEjectionMs(previousMs: number, isCostly: boolean): number {
     const { ejectionMs = 0, ejectionMsMax = 0 } = this.#settings.ejection ?? {};
-    return Math.min(ejectionMs * ejections, ejectionMsMax);
+    const previous = Math.round(previousMs / ejectionMs);
+    const costly = Math.min(costlyGrowth * Math.max(1, previous), previous + costlyStepMax);
+    const multiple = isCostly ? costly : previous + 1;
+    return Math.min(multiple * ejectionMs, ejectionMsMax);
   }
 
   #startSlowStart(record: EndpointRecord): void {
@@ -330,8 +399,10 @@ export class EndpointHealth implements Health {
    */
   #onClockSetBack(nowMs: number): void {
     this.#steppedAtMs = Math.min(this.#steppedAtMs, nowMs);
+    this.#nextReturnAtMs = nowMs;
     if (this.#sweptAtMs !== undefined) this.#sweptAtMs = Math.min(this.#sweptAtMs, nowMs);
     for (const record of this.#records.values()) {
+      record.returnedAtMs = Math.min(record.returnedAtMs, nowMs);
       if (record.startedAtMs !== undefined) record.startedAtMs = Math.min(record.startedAtMs, nowMs);
       if (record.ejectedAtMs !== undefined) record.ejectedAtMs = Math.min(record.ejectedAtMs, nowMs);
     }
@@ -408,7 +479,7 @@ export class EndpointHealth implements Health {
       state: this.#stateOf(record),
       share: this.#shareOf(record),
       ejections: record.ejections,
-      ...(ejectedAtMs === undefined ? {} : { ejectedUntilMs: ejectedAtMs + this.#ejectionMs(record) }),
+      ...(ejectedAtMs === undefined ? {} : { ejectedUntilMs: ejectedAtMs + record.ejectionMs }),
       failuresInARow: record.failuresInARow,
       ...(latestRate === undefined ? {} : { successRate: latestRate }),
     };
@@ -436,8 +507,16 @@ class EndpointRecord {
   wasPickedWhileEjected = false;
   /** Sequence number of the latest pick of this endpoint, among the picks of all endpoints. */
   latestPick = 0;
-  /** Number of recent ejections. The duration of an ejection grows in proportion to this number. */
+  /** Number of recent ejections. */
   ejections = 0;
+  /** Duration of the current ejection. Afterwards, the duration from which the next one grows. */
+  ejectionMs = 0;
+  /** Rule that caused the latest ejection. */
+  ejectionReason: Reason = 'consecutiveFailures';
+  /** Time at which the latest ejection ended. */
+  returnedAtMs = 0;
+  /** Latency of the latest complete answer. */
+  latestLatencyMs = 0;
   /** Whether the endpoint has returned from an ejection and no request has succeeded since. */
   isOnTrial = false;
   /** Requests in flight that were sent during the trial. */
@@ -448,8 +527,10 @@ class EndpointRecord {
   failuresInARow = 0;
   /** Answers that broke off since the last complete one. The mere beginning of another answer does not end this series. */
   brokenAnswers = 0;
-  /** Successful requests in the current interval. */
+  /** Answered requests in the current interval. */
   successes = 0;
+  /** Those of them whose answer was an error. */
+  errors = 0;
   /** Failed requests in the current interval. */
   failures = 0;
   /** Success rate in the latest interval that had requests. */
@@ -470,6 +551,18 @@ class EndpointRecord {
     return this.isOnTrial || this.failuresInARow > 0;
   }
 
+  /** Returns whether a failure has cost its caller about as little time as an answer, unlike a timeout. */
+  isQuick(latencyMs: number): boolean {
+    return latencyMs <= Math.min(quickMsMax, this.latestLatencyMs + quickMarginMs);
+  }
+
+  /** Shortens the next ejection after intervals without one, unless the endpoint still waits for its trial. */
+  forgetEjections(intervals: number): void {
+    if (this.isOnTrial) return;
+    this.ejections = Math.max(0, this.ejections - intervals);
+    this.ejectionMs /= 2 ** intervals;
+  }
+
   /** Takes back the success with which the beginning of an answer was credited. */
   countBrokenAnswer(): void {
     this.brokenAnswers++;
@@ -485,7 +578,8 @@ class EndpointRecord {
   /** Ends the current interval: stores its success rate and resets its counters. */
   closeInterval(): void {
     const requests = this.successes + this.failures;
-    if (requests > 0) this.latestRate = this.successes / requests;
+    if (requests > 0) this.latestRate = Math.max(0, this.successes - this.errors) / requests;
+    this.errors = 0;
     this.successes = 0;
     this.failures = 0;
   }

@@ -14,13 +14,14 @@ export interface EjectionOptions {
    */
   readonly successRate?: SuccessRateOptions | false | undefined;
   /**
-   * Interval, in milliseconds, at which success rates are evaluated and ejections can end.
-   * Default 10,000.
+   * Interval, in milliseconds, at which success rates are evaluated. Each interval in which an endpoint works halves
+   * the duration from which its next ejection grows. Default 10,000.
    */
   readonly intervalMs?: number | undefined;
   /**
-   * Duration of the first ejection, in milliseconds. The n-th ejection in quick succession lasts n times as long.
-   * Default 30,000.
+   * Duration of the first ejection after quick failures, such as refused connections, in milliseconds. Each further one
+   * is longer by this much. After a timeout, a broken answer or a low success rate, an ejection lasts four times as
+   * long as the previous one, or as this value, but grows by at most 30 times this value. Default 1,000.
    */
   readonly ejectionMs?: number | undefined;
   /** Maximum duration of an ejection, in milliseconds; at least `ejectionMs`. Default 300,000. */
@@ -79,7 +80,7 @@ export type HealthEvent =
       readonly nowMs: number;
       /** Rule that caused the ejection. */
       readonly reason: 'consecutiveFailures' | 'successRate' | 'trialFailed';
-      /** Duration in milliseconds. The endpoint returns at the latest at the first evaluation after this time. */
+      /** Duration in milliseconds. The endpoint returns at the latest at the first pick after this time. */
       readonly forMs: number;
     }
   | { readonly type: 'returned'; readonly id: string; readonly nowMs: number }
@@ -140,7 +141,7 @@ function settleEjection(options: EjectionOptions) {
     'ejectionMsMax',
     'ejectedShareMax',
   ]);
-  const ejectionMs = checkTime('ejection.ejectionMs', options.ejectionMs ?? 30_000);
+  const ejectionMs = checkTime('ejection.ejectionMs', options.ejectionMs ?? 1000);
   const ejectionMsMax = checkTime('ejection.ejectionMsMax', options.ejectionMsMax ?? 300_000);
   const { consecutiveFailures = 5, successRate = {} } = options;
   return {

@@ -4,7 +4,7 @@
  */
 
 import type { Slot } from '../endpoint.js';
-import type { Outcome } from '../pick.js';
+import type { Outcome, Pick } from '../pick.js';
 
 /**
  * The interface through which a health policy reads the state of the endpoints and sets their shares. The share of an
@@ -72,20 +72,17 @@ export interface Health {
   /** Called when a request is sent to an endpoint. */
   picked?(slot: Slot, nowMs: number): void;
 
-  /** Called when a good answer has begun, if the caller reports that. {@link Health.ended} follows, possibly much later. */
+  /** Called when an answer has begun, if the caller reports that. {@link Health.ended} follows, possibly much later. */
   answered?(slot: Slot): void;
 
   /**
    * Called when a request has ended, unless its endpoint has left the set.
    *
    * @param latencyMs - Duration of the request in milliseconds, 0 or more.
-   * @param wasAnswered - Whether the beginning of its answer was reported. A failure then means that the answer broke off.
+   * @param pick - The request. If it `isAnswered`, a failure means that the answer broke off.
    */
-  ended?(
-    slot: Slot,
-    result: Outcome['result'],
-    latencyMs: number,
-    nowMs: number,
-    wasAnswered?: boolean,
-  ): void;
+  ended?(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number, pick: Pick): void;
+
+  /** Returns a short sentence for `Balancer.status()` about an endpoint's health; `undefined` if it is healthy. */
+  explain?(slot: Slot): string | undefined;
 }

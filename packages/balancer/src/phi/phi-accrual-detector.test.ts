@@ -52,6 +52,20 @@ describe('verdicts', () => {
     expect(beat(detector, 15_600, 16_600)).toEqual(['restored']);
   });
 
+  it('restarts that period after a gap that no verdict has seen', () => {
+    const detector = steady({ upTimeMsMin: 300 });
+    detector.verdicts(12_000);
+    beat(detector, 12_000, 12_000);
+    expect(beat(detector, 14_000, 14_200)).toEqual([]);
+  });
+
+  it('restores it if a local pause explains the silence afterwards', () => {
+    const detector = steady({ upTimeMsMin: 300 });
+    detector.verdicts(12_000);
+    detector.localPause(12_000, 12_000);
+    expect(beat(detector, 12_000, 12_300)).toEqual(['restored']);
+  });
+
   it('restores it at the first heartbeat if upTimeMsMin is 0', () => {
     const detector = steady({ upTimeMsMin: 0 });
     detector.verdicts(12_000);
@@ -160,6 +174,7 @@ describe('limits', () => {
       false,
       true,
     ]);
+    expect(['a', 'c'].map((peer) => detector.watch(peer, 0))).toEqual([true, false]);
     expect(detector.status(0).map(({ peer }) => peer)).toEqual(['a', 'b']);
   });
 

@@ -6,11 +6,12 @@ import type { Random } from '@synod/core';
 import { parseKnown } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
-import type { Outcome } from '../pick.js';
+import { type Explanation, percent } from '../endpoint-status.js';
+import type { Outcome, Pick } from '../pick.js';
 import type { EndpointView } from '../slot-table.js';
 import type { RoundRobinOptions } from './round-robin.js';
 import { ErrorScore, LatencyScore, Totals } from './scores.js';
-import type { Strategy } from './strategy.js';
+import { explainEach, type Strategy } from './strategy.js';
 import { type TurnEntry, TurnQueue } from './turn-queue.js';
 
 /** State of one endpoint. */
@@ -24,12 +25,16 @@ interface Entry extends TurnEntry {
   workingWeight: number;
   /** Turns passed on minus turns taken over, within ± {@link owedMax}. */
   owed: number;
+  /** Turns in a row that it has passed on. */
+  passes: number;
   /** Requests in a row that did not succeed, up to {@link missesMax}. */
   misses: number;
 }
 
 const owedMax = 16;
 const missesMax = 3;
+/** Turns in a row that an endpoint passes on only because it is slow. */
+const passesMax = 3;
 
 /**
  * Gives endpoints turns in proportion to their weights, at any load, with three corrections:
@@ -92,22 +97,34 @@ export class AdaptiveRoundRobin implements Strategy {
     // With regular turns, an endpoint could keep getting the one bad or long request of a repeating sequence.
     if (isBusy || due.misses > 0 || due.weight < view.weight(due.slot))
       this.#queue.schedule(due, 0.5 + this.#random.float());
-    if (!isBusy) return due.slot;
-    const other = this.#drawOther(due);
-    if (other === undefined || !takesTurn(view, other, due)) return due.slot;
+    const other = isBusy ? this.#drawOther(due) : undefined;
+    if (other === undefined || !takesTurn(view, other, due)) {
+      due.passes = 0;
+      return due.slot;
+    }
+    due.passes++;
     due.owed = Math.min(owedMax, due.owed + 1);
     other.owed = Math.max(-owedMax, other.owed - 1);
     return other.slot;
   }
 
+  /** {@inheritDoc Strategy.answered} */
+  answered(slot: Slot): void {
+    const entry = this.#bySlot[slot];
+    if (entry === undefined || this.#view === undefined) return;
+    entry.misses = 0;
+    entry.errors.succeeded();
+    this.#weigh(this.#view, entry);
+  }
+
   /** {@inheritDoc Strategy.ended} */
-  ended(slot: Slot, result: Outcome['result'], latencyMs: number): void {
+  ended(slot: Slot, result: Outcome['result'], latencyMs: number, _nowMs: number, pick: Pick): void {
     const entry = this.#bySlot[slot];
     if (entry === undefined || this.#view === undefined) return;
     entry.misses = result === 'success' ? 0 : Math.min(missesMax, entry.misses + 1);
     if (result === 'cancelled') return;
     if (result === 'success') {
-      entry.errors.succeeded();
+      if (!pick.isAnswered) entry.errors.succeeded();
       entry.latency.succeeded(latencyMs);
     } else {
       // The running sum keeps a rounding error when no endpoint is left in it.
@@ -116,6 +133,14 @@ export class AdaptiveRoundRobin implements Strategy {
       entry.errors.failed(others > 0 ? Math.max(1, this.#totalWeight / others - 1) : 1, othersWork);
     }
     this.#weigh(this.#view, entry);
+  }
+
+  /** {@inheritDoc Strategy.explain} */
+  explain(): ReadonlyMap<Slot, Explanation> {
+    return explainEach(this.#view, (view, slot) => {
+      const entry = this.#bySlot[slot];
+      return entry && explainEntry(view, entry);
+    });
   }
 
   #createEntry(slot: Slot): Entry {
@@ -128,6 +153,7 @@ export class AdaptiveRoundRobin implements Strategy {
       weightBeforeErrors: 0,
       workingWeight: 0,
       owed: 0,
+      passes: 0,
       misses: 0,
       weight: 1,
       dueAt: 0,
@@ -186,9 +212,24 @@ function takesTurn(view: EndpointView, other: Entry, due: Entry): boolean {
   // An endpoint that rejects requests at once is never busy, and must not attract more of them.
   if (other.misses > due.misses) return false;
   if (due.errors.isWorking && !other.errors.isWorking) return false;
-  const load = view.inFlight(due.slot) / due.weight;
+  // By its reduced weight, an endpoint with an open stream would pass on every turn, and could never show a repair.
+  const weight = due.passes < passesMax ? due.weightBeforeErrors : view.weight(due.slot);
+  const load = view.inFlight(due.slot) / weight;
   const inFlight = view.inFlight(other.slot);
   // Without the repayment, a light endpoint would lose turns whenever it has a single request in flight.
   if (other.owed > 0 && other.owed > due.owed) return inFlight / other.weight < load;
   return (inFlight + 1) / other.weight <= load;
+}
+
+function explainEntry(view: EndpointView, { slot, errors, latency, owed }: Entry): Explanation | undefined {
+  const factor = errors.factor * latency.factor;
+  const reasons: string[] = [];
+  if (factor < 1) {
+    const withErrors = latency.factor < 1 ? 'Slower and more errors' : 'More errors';
+    const cause = errors.factor < 1 ? withErrors : 'Slower';
+    reasons.push(`${cause} than the others: has ${percent(factor)} of its weight.`);
+  }
+  if (owed > owedMax / 2 && view.inFlight(slot) > 0) reasons.push('Busy: passes turns to others.');
+  if (reasons.length === 0) return undefined;
+  return { effectiveWeight: view.weight(slot) * factor, reason: reasons.join(' ') };
 }

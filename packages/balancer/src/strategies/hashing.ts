@@ -6,10 +6,11 @@ import type { Random } from '@synod/core';
 import { parseInteger, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
+import type { Explanation } from '../endpoint-status.js';
 import type { PickContext } from '../pick.js';
 import type { EndpointView } from '../slot-table.js';
 import { hashKey } from './hash.js';
-import type { Strategy } from './strategy.js';
+import { explainEach, type Strategy } from './strategy.js';
 
 /** Settings of the hashing strategies. */
 export interface HashOptions {
@@ -79,6 +80,17 @@ export abstract class Hashing implements Strategy {
   /** {@inheritDoc Strategy.ended} */
   ended(slot: Slot): void {
     if (this.#view !== undefined) this.#bound.ended(this.#view, slot);
+  }
+
+  /** {@inheritDoc Strategy.explain} */
+  explain(): ReadonlyMap<Slot, Explanation> {
+    if (this.#view !== undefined) this.#bound.prepare(this.#view);
+    return explainEach(this.#view, (view, slot) => ({
+      effectiveWeight: view.ownWeight(slot),
+      reason: this.#bound.accepts(view, slot)
+        ? 'Gets the requests for its keys.'
+        : 'Busy: at its load bound, so its keys go to others.',
+    }));
   }
 
   /** Maps each endpoint's id to the fraction of the keys that it gets while all endpoints are healthy. */

@@ -5,16 +5,19 @@
 
 import { parseKnown, parseNumber } from '@synod/core/toolkit';
 import { noSlot, type Slot } from '../endpoint.js';
+import type { Explanation } from '../endpoint-status.js';
 import type { Outcome, PickContext } from '../pick.js';
 import { type EndpointView, numbersFor } from '../slot-table.js';
+import { PenaltyPeriod } from './penalty-period.js';
 import { type RoundRobinOptions, Turn } from './round-robin.js';
-import type { Strategy } from './strategy.js';
+import { explainEach, type Strategy } from './strategy.js';
 
 /** Settings of strategies that count requests in flight. */
 export interface FailurePenaltyOptions {
   /**
    * Latency attributed to a failed request, in milliseconds: 0 or more. With 0, failures have no effect on the load,
-   * and another mechanism must detect endpoints that fail fast. Default 10,000.
+   * and another mechanism must detect endpoints that fail fast. While other requests succeed, failures are
+   * forgotten after a few seconds, so that a repair is noticed. Default 10,000.
    */
   readonly failureMs?: number | undefined;
 }
@@ -81,8 +84,24 @@ export class LeastRequest implements Strategy {
   }
 
   /** {@inheritDoc Strategy.ended} */
-  ended(slot: Slot, result: Outcome['result'], _latencyMs: number, nowMs: number): void {
+  ended(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number): void {
     if (result === 'failure' || result === 'error') this.#penalty.add(slot, nowMs);
+    else if (result === 'success') this.#penalty.succeeded(latencyMs, nowMs);
+  }
+
+  /** {@inheritDoc Strategy.explain} */
+  explain(nowMs: number): ReadonlyMap<Slot, Explanation> {
+    return explainEach(this.#view, (view, slot) => {
+      const failures = Math.round(this.#penalty.of(slot, nowMs));
+      const inFlight = view.inFlight(slot);
+      return {
+        effectiveWeight: view.weight(slot) * ((inFlight + 1) / (inFlight + failures + 1)),
+        reason:
+          failures > 0
+            ? `Recent errors count as ${failures} more in flight.`
+            : `Picked when least busy for its weight; has ${inFlight} in flight.`,
+      };
+    });
   }
 }
 
@@ -92,10 +111,11 @@ export class LeastRequest implements Strategy {
  * An endpoint that fails fast has few requests in flight, so it would attract most of the requests. Therefore each
  * failure keeps counting as a request in flight, and this count decays exponentially. By Little's law (1961) this has
  * the same effect as if each failed request took `failureMs`: an endpoint whose requests all fail gets as much traffic
- * as an endpoint whose latency is `failureMs`.
+ * as an endpoint whose latency is `failureMs`. All counts restart at the end of a {@link PenaltyPeriod}.
  */
 class FailurePenalty {
   readonly #failureMs: number;
+  readonly #period = new PenaltyPeriod();
   #penalties: Float64Array = new Float64Array(0);
   #stampsMs: Float64Array = new Float64Array(0);
 
@@ -125,5 +145,11 @@ class FailurePenalty {
     if (this.#failureMs === 0) return;
     this.#penalties[slot] = this.of(slot, nowMs) + 1;
     this.#stampsMs[slot] = nowMs;
+    this.#period.failed(nowMs);
+  }
+
+  /** Records a success of any endpoint. */
+  succeeded(latencyMs: number, nowMs: number): void {
+    if (this.#period.succeeded(latencyMs, nowMs)) this.#penalties.fill(0);
   }
 }

@@ -6,10 +6,12 @@ import type { Random } from '@synod/core';
 import { parseInteger, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
+import type { Explanation } from '../endpoint-status.js';
 import type { Outcome, PickContext } from '../pick.js';
 import { type EndpointView, numbersFor } from '../slot-table.js';
 import { checkTime } from '../value-checks.js';
-import type { Strategy } from './strategy.js';
+import { PenaltyPeriod } from './penalty-period.js';
+import { explainEach, type Strategy } from './strategy.js';
 
 /** Settings of {@link PeakEwma}. */
 export interface PeakEwmaOptions {
@@ -24,7 +26,8 @@ export interface PeakEwmaOptions {
   readonly decayMs?: number | undefined;
   /**
    * Minimum latency attributed to a failed request, in milliseconds, 0 or more. It prevents an endpoint that fails fast
-   * from looking fast. Default 10,000.
+   * from looking fast. While other requests succeed, failures are forgotten after a few seconds, so that a repair is
+   * noticed. Default 10,000.
    */
   readonly failureMs?: number | undefined;
 }
@@ -37,6 +40,8 @@ const drawsMax = 8;
 
 /** Cost of an endpoint that has a request in flight but has never answered, in milliseconds: more than any latency. */
 const unknownCostMs = 1e15;
+/** Least cost of an endpoint that has answered. The cost 0 stands for one that has not. */
+const costMsMin = 1e-3;
 
 /**
  * Draws a few distinct endpoints uniformly and picks the one with the lowest cost × (a + 1) / w, where cost is the
@@ -57,6 +62,11 @@ export class PeakEwma implements Strategy {
   readonly #failureMs: number;
   #costsMs: Float64Array = new Float64Array(0);
   #stampsMs: Float64Array = new Float64Array(0);
+  readonly #period = new PenaltyPeriod();
+  /** The endpoints that have failed in the current period. */
+  readonly #penalized = new Set<Slot>();
+  /** Latency of the latest success of any endpoint. */
+  #latestLatencyMs = costMsMin;
 
   /** @throws InvalidArgumentError when an option is out of range. */
   constructor(options: PeakEwmaOptions = {}) {
@@ -72,6 +82,7 @@ export class PeakEwma implements Strategy {
     this.#view = view;
     this.#costsMs = numbersFor(this.#costsMs, view);
     this.#stampsMs = numbersFor(this.#stampsMs, view);
+    for (const slot of view.added) this.#penalized.delete(slot);
   }
 
   /** {@inheritDoc Strategy.choose} */
@@ -93,14 +104,39 @@ export class PeakEwma implements Strategy {
     return chosen;
   }
 
+  /** {@inheritDoc Strategy.answered} */
+  answered(slot: Slot): void {
+    // If the first answer is a stream, the endpoint would otherwise get no other request until it ends.
+    if (this.#costsMs[slot] === 0) this.#costsMs[slot] = this.#latestLatencyMs;
+  }
+
   /** {@inheritDoc Strategy.ended} */
   ended(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number): void {
-    if (result === 'failure' || result === 'error')
-      this.#observe(slot, Math.max(latencyMs, this.#failureMs), nowMs);
+    if (result === 'success') this.#succeeded(slot, latencyMs, nowMs);
+    else if (result !== 'cancelled') this.#failed(slot, latencyMs, nowMs);
     // For a cancelled request the latency is only a lower bound: it can raise the cost but must not lower it.
-    else if (result === 'success' || latencyMs > (this.#costsMs[slot] ?? 0)) {
-      this.#observe(slot, latencyMs, nowMs);
-    }
+    else if (latencyMs > (this.#costsMs[slot] ?? 0)) this.#observe(slot, latencyMs, nowMs);
+  }
+
+  /** {@inheritDoc Strategy.explain} */
+  explain(nowMs: number): ReadonlyMap<Slot, Explanation> {
+    const costOf = (slot: Slot) => this.#costAfter(slot, 0, nowMs);
+    const measured =
+      this.#view?.slots.filter((slot) => this.#view?.weight(slot) !== 0 && costOf(slot) > 0) ?? [];
+    const leastMs = measured.reduce((least, slot) => Math.min(least, costOf(slot)), unknownCostMs);
+    return explainEach(this.#view, (view, slot) => {
+      const costMs = costOf(slot);
+      const weight = view.weight(slot);
+      if (costMs === 0)
+        return { effectiveWeight: weight, reason: 'Gets one request at a time until it answers.' };
+      const subject = this.#penalized.has(slot)
+        ? 'Recent errors count as a latency of'
+        : 'Its peak latency is';
+      return {
+        effectiveWeight: weight * (leastMs / costMs),
+        reason: `${subject} ${Math.round(costMs)} ms; the best is ${Math.round(leastMs)} ms.`,
+      };
+    });
   }
 
   /** Returns cost × (a + 1) / w. */
@@ -135,10 +171,29 @@ export class PeakEwma implements Strategy {
     return true;
   }
 
+  #succeeded(slot: Slot, latencyMs: number, nowMs: number): void {
+    this.#latestLatencyMs = Math.max(costMsMin, latencyMs);
+    this.#observe(slot, this.#latestLatencyMs, nowMs);
+    if (!this.#period.succeeded(this.#latestLatencyMs, nowMs)) return;
+    for (const each of this.#penalized) this.#costsMs[each] = this.#period.meanLatencyMs;
+    this.#penalized.clear();
+  }
+
+  #failed(slot: Slot, latencyMs: number, nowMs: number): void {
+    this.#observe(slot, Math.max(latencyMs, this.#failureMs), nowMs);
+    this.#penalized.add(slot);
+    this.#period.failed(nowMs);
+  }
+
   #observe(slot: Slot, latencyMs: number, nowMs: number): void {
-    const cost = this.#costsMs[slot] ?? 0;
-    const kept = Math.exp(((this.#stampsMs[slot] ?? 0) - nowMs) / this.#decayMs);
-    this.#costsMs[slot] = latencyMs > cost ? latencyMs : cost * kept + latencyMs * (1 - kept);
+    this.#costsMs[slot] = this.#costAfter(slot, latencyMs, nowMs);
     this.#stampsMs[slot] = nowMs;
+  }
+
+  #costAfter(slot: Slot, latencyMs: number, nowMs: number): number {
+    const cost = this.#costsMs[slot] ?? 0;
+    if (latencyMs >= cost) return latencyMs;
+    const kept = Math.exp(((this.#stampsMs[slot] ?? 0) - nowMs) / this.#decayMs);
+    return Math.max(costMsMin, cost * kept + latencyMs * (1 - kept));
   }
 }

@@ -9,9 +9,10 @@ import { InvalidArgumentError, type Random } from '@synod/core';
 import { parseFunction, parseFunctions, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
-import type { Outcome, PickContext } from '../pick.js';
+import { type Explanation, percent } from '../endpoint-status.js';
+import type { Outcome, Pick, PickContext } from '../pick.js';
 import type { EndpointView } from '../slot-table.js';
-import type { Strategy } from './strategy.js';
+import { explainEach, type Strategy } from './strategy.js';
 
 /** Settings of {@link PriorityTiers}. */
 export interface PriorityTiersOptions {
@@ -111,9 +112,20 @@ export class PriorityTiers implements Strategy {
     this.#tierOf[slot]?.strategy.picked?.(slot, nowMs);
   }
 
+  /** {@inheritDoc Strategy.answered} */
+  answered(slot: Slot): void {
+    this.#tierOf[slot]?.strategy.answered?.(slot);
+  }
+
   /** {@inheritDoc Strategy.ended} */
-  ended(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number): void {
-    this.#tierOf[slot]?.strategy.ended?.(slot, result, latencyMs, nowMs);
+  ended(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number, pick: Pick): void {
+    this.#tierOf[slot]?.strategy.ended?.(slot, result, latencyMs, nowMs, pick);
+  }
+
+  /** {@inheritDoc Strategy.explain} */
+  explain(nowMs: number): ReadonlyMap<Slot, Explanation> {
+    const loads = this.loads();
+    return new Map(this.#tiers.flatMap((tier, place) => [...explainTier(tier, loads[place] ?? 0, nowMs)]));
   }
 
   /** Returns the fraction of the requests that each tier gets now, in the order of their priorities. */
@@ -125,6 +137,21 @@ export class PriorityTiers implements Strategy {
     }
     return this.#loads;
   }
+}
+
+/** Explains the endpoints of a tier that gets the fraction `load` of all requests. */
+function explainTier(tier: Tier, load: number, nowMs: number): ReadonlyMap<Slot, Explanation> {
+  const withinTier = tier.strategy.explain?.(nowMs);
+  return explainEach(tier.view, (view, slot) => {
+    const own = withinTier?.get(slot);
+    if (load === 1) return own;
+    if (load === 0)
+      return { effectiveWeight: 0, reason: 'Backup: those with a preferred priority take all requests.' };
+    return {
+      effectiveWeight: load * (own?.effectiveWeight ?? view.weight(slot)),
+      reason: `Its priority gets ${percent(load)} of the requests. ${own?.reason ?? ''}`.trim(),
+    };
+  });
 }
 
 /** Returns the fraction of all requests that a tier can take, from 0 to 1. */

@@ -3,8 +3,9 @@ import type { Random } from '@synod/core';
 import { parseKnown } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
+import type { Explanation } from '../endpoint-status.js';
 import type { EndpointView } from '../slot-table.js';
-import type { Strategy } from './strategy.js';
+import { explainEach, type Strategy } from './strategy.js';
 
 /** Settings of {@link RoundRobin}. */
 export interface RoundRobinOptions {
@@ -59,6 +60,11 @@ export class RoundRobin implements Strategy {
       place = place + 1 === slots.length ? 0 : place + 1;
     }
     return noSlot;
+  }
+
+  /** {@inheritDoc Strategy.explain} */
+  explain(): ReadonlyMap<Slot, Explanation> {
+    return explainEach(this.#view, () => ({ effectiveWeight: 1, reason: 'Takes equal turns.' }));
   }
 }
 

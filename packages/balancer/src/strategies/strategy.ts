@@ -1,7 +1,8 @@
 /** Interface between a balancer and its strategy. */
 
 import type { Slot } from '../endpoint.js';
-import type { Outcome, PickContext } from '../pick.js';
+import type { Explanation } from '../endpoint-status.js';
+import type { Outcome, Pick, PickContext } from '../pick.js';
 import type { EndpointView } from '../slot-table.js';
 
 /**
@@ -44,10 +45,33 @@ export interface Strategy {
    */
   picked?(slot: Slot, nowMs: number): void;
 
+  /** Called when a good answer has begun, if the caller reports that. {@link Strategy.ended} follows, possibly much later. */
+  answered?(slot: Slot): void;
+
   /**
    * Called when a request has ended, unless its endpoint has left the set.
    *
    * @param latencyMs - Duration of the request in milliseconds, 0 or more.
    */
-  ended?(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number): void;
+  ended?(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number, pick: Pick): void;
+
+  /**
+   * Explains, for `Balancer.status()`, the endpoints whose traffic does not simply follow their weight in the view. Must
+   * not affect later picks.
+   */
+  explain?(nowMs: number): ReadonlyMap<Slot, Explanation>;
+}
+
+/** Implements {@link Strategy.explain} with a function that is called for each endpoint that can be picked. */
+export function explainEach(
+  view: EndpointView | undefined,
+  explain: (view: EndpointView, slot: Slot) => Explanation | undefined,
+): ReadonlyMap<Slot, Explanation> {
+  const explanations = new Map<Slot, Explanation>();
+  if (view === undefined) return explanations;
+  for (const slot of view.slots) {
+    const explanation = view.weight(slot) > 0 ? explain(view, slot) : undefined;
+    if (explanation !== undefined) explanations.set(slot, explanation);
+  }
+  return explanations;
 }

@@ -250,7 +250,8 @@ export class Connection {
     const server = this.#pick.endpoint;
     if (!keepsConnection) server.channel = server.channel.replace?.() ?? server.channel;
     if (!isOnly) {
-      this.#balancer.done(this.#pick, { result: 'failure', nowMs });
+      // The time since the pick is the age of the connection, which would be taken for a timeout.
+      this.#balancer.done(this.#pick, { result: 'failure', nowMs, latencyMs: 0 });
       this.#pick = this.#pickExcept([server.id]);
     }
     this.#route = new Route(this.#pick.endpoint.channel, this.#readAsProof);
