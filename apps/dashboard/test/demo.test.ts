@@ -30,6 +30,7 @@ async function checkBalancing(page: Page): Promise<void> {
 
   await page.getByRole('button', { name: 'Round robin' }).click();
   await worker.getByText('ignored').waitFor();
+  await worker.getByText('Takes equal turns.').waitFor(patiently);
   await page.getByLabel('Slowness of w2').selectOption('1000 ms');
   await worker.getByText(/\d s latency/).waitFor(patiently);
 

@@ -122,7 +122,7 @@ describe.runIf(process.env.SYNOD_LONG)(`faults with ${engine} (needs --long)`, (
     await button('Partition n2').tap();
     await found('NODE_DOWN', 'n1');
     await appears('[data-verdict="unavailable"]');
-    await appears('.shares li', /n1.*not used/);
+    await appears('.shares li', /n1.*Marked unhealthy/);
     expect(await accessibilityProblems(page)).toEqual([]);
     await button('Restart n1').click();
     await appears('[data-verdict="degraded"]');

@@ -157,7 +157,7 @@ it('shows the shares and errors of each strategy, as the servers change', async 
   expect(await figure('Round robin', 'p99')).toBeLessThan(50);
   const rows = await region('Weighted').getByRole('listitem').allTextContents();
   expect(rows).toEqual([
-    'Aejected0 %',
+    expect.stringMatching(/A0 %(Ejected for|On trial)/),
     expect.stringMatching(/B7\d %/),
     expect.stringMatching(/C1[45] %/),
     expect.stringMatching(/D1[45] %/),

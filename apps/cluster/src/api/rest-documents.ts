@@ -36,6 +36,8 @@ export interface NodeViewDocument {
     | {
         readonly state: 'fit' | 'starting' | 'trial' | 'ejected' | 'unhealthy';
         readonly share: number;
+        /** Why it gets the reads that it gets, as a sentence. */
+        readonly reason: string | undefined;
       }
     | undefined;
   /** Its process, if the gateway runs it. */
@@ -155,6 +157,8 @@ export interface WorkerDocument {
   readonly requests: number;
   /** Mean latency of these requests; absent if there are none. */
   readonly latencyMs?: number | undefined;
+  /** The balancer's reason for this traffic, as a sentence; absent while the worker is not registered. */
+  readonly reason?: string | undefined;
   readonly results: ResultsDocument;
 }
 

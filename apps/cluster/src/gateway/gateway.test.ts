@@ -317,6 +317,7 @@ describe('reads through the gateway', () => {
     expect(nodes[1].requests).toHaveLength(5);
     const { body } = await send(gateway, '/v1/cluster');
     expect(body.nodes[1]).toMatchObject({ healthy: true, balance: { state: 'ejected', share: 0 } });
+    expect(body.nodes[1].balance.reason).toContain('Ejected for');
   });
 
   it('are sent only to members', async () => {

@@ -209,7 +209,9 @@ export class Gateway {
 
   #cluster(): ClusterDocument {
     const { faults, processOf } = this.#options;
-    const balances = new Map(this.#balancer.status().map(({ id, state, share }) => [id, { state, share }]));
+    const balances = new Map(
+      this.#balancer.status().map(({ id, state, share, reason }) => [id, { state, share, reason }]),
+    );
     const nodes = this.directory.nodes().map(({ client: _, monitor: __, ...node }) => ({
       ...node,
       balance: balances.get(node.id),

@@ -120,9 +120,10 @@ export class NodeBalancer {
     };
   }
 
-  /** Returns the health of each node. */
-  status(): readonly EndpointHealthStatus[] {
-    return this.#health.status();
+  /** Returns the health of each node, and the reason for its share of the requests. */
+  status(): readonly (EndpointHealthStatus & { readonly reason: string | undefined })[] {
+    const reasons = new Map(this.#balancer.status().map(({ endpoint, reason }) => [endpoint.id, reason]));
+    return this.#health.status().map((health) => ({ reason: reasons.get(health.id), ...health }));
   }
 
   #createBalancer(): { readonly health: EndpointHealth; readonly balancer: Balancer } {

@@ -92,6 +92,7 @@ export class DemoWorkers {
       addresses: this.#addressesOf(id),
       ...this.#traffic.recentOf(id),
       parts: this.#addressesOf(id).length === 0 ? 0 : (worker.process.holdings?.parts ?? 0),
+      reason: this.#traffic.reasonOf(id),
     }));
     return {
       ...demoNames,

@@ -92,6 +92,13 @@ export class WorkerTraffic {
     return { requests: answers.length, latencyMs: Math.round(totalMs / answers.length) };
   }
 
+  /** Returns the balancer's reason for a worker's traffic. After a restart, that is the reason of its newest address. */
+  reasonOf(id: string): string | undefined {
+    const origins = this.#addresses.filter((each) => each.id === id).map(({ url }) => new URL(url).origin);
+    return this.#fetch.balancer.status().findLast(({ endpoint }) => origins.includes(endpoint.origin))
+      ?.reason;
+  }
+
   /** Sends no more requests. */
   stop(): void {
     clearInterval(this.#timer);

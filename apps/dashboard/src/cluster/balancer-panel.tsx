@@ -3,18 +3,12 @@
 import { useState } from 'preact/hooks';
 import { Panel } from '../components/containers.js';
 import { Refusal, Select } from '../components/fields.js';
+import { TrafficReason } from '../components/traffic-reason.js';
 import { formatAmount } from '../formatting.js';
 import type { ClusterDocument, SampleDocument } from '../gateway/documents.js';
 import { type RequestProblem, send } from '../gateway/gateway-requests.js';
 
 const recentSeconds = 10;
-const stateNotes = {
-  fit: '',
-  starting: 'slow start',
-  trial: 'trial reads only',
-  ejected: 'ejected',
-  unhealthy: 'not used',
-};
 
 /** Panel with the distribution of reads. */
 export function BalancerPanel({
@@ -42,7 +36,7 @@ export function BalancerPanel({
               <b>{id}</b>
               <span class="share-bar" style={{ '--share': `${percent}%` }} />
               <span>{percent} %</span>
-              <span class="panel-note">{stateNotes[balance?.state ?? 'fit']}</span>
+              <TrafficReason text={balance?.reason} />
             </li>
           );
         })}

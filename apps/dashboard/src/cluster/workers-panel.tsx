@@ -5,6 +5,7 @@
 import { Panel } from '../components/containers.js';
 import { Select } from '../components/fields.js';
 import { PackageName, RoleMark } from '../components/marks.js';
+import { TrafficReason } from '../components/traffic-reason.js';
 import { formatAmount, formatCount, formatLatency } from '../formatting.js';
 import type {
   ResultsDocument,
@@ -136,6 +137,7 @@ function Worker({
       <span class="worker-share">
         <b>{percent} %</b> of requests
       </span>
+      <TrafficReason text={worker.reason} />
       <span class="packets" aria-hidden="true">
         {results.recent.map((outcome, at) => (
           <i key={at} class={`packet is-${outcome}`} />

@@ -2,6 +2,7 @@
 import { Figures } from '../../components/containers.js';
 import { Checkbox, Slider } from '../../components/fields.js';
 import { TimeChart } from '../../components/time-chart.js';
+import { TrafficReason } from '../../components/traffic-reason.js';
 import { formatLatency, formatPercent } from '../../formatting.js';
 import { chartSeconds, useAnimation } from '../animation.js';
 import { Legend } from '../legend.js';
@@ -87,15 +88,15 @@ function StrategyPanel({ client, nowMs }: { readonly client: Client; readonly no
     <section class="panel" aria-label={name}>
       <h2>{name}</h2>
       <ul class="strips">
-        {balancer.status().map(({ endpoint: { id }, share: health }) => (
+        {balancer.status().map(({ endpoint: { id }, reason }) => (
           <li key={id}>
             <b>{id}</b>
             <Strip requests={recent.filter(({ server }) => server === id)} nowMs={nowMs} />
-            {health === 0 && <i class="panel-note">ejected</i>}
             <span>
               {formatPercent(shares[id] ?? 0)}
               <span class="share-bar" style={{ '--share': `${100 * (shares[id] ?? 0)}%` }} />
             </span>
+            <TrafficReason text={reason} />
           </li>
         ))}
       </ul>

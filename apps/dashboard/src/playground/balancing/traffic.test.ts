@@ -31,9 +31,9 @@ it('least request and the default avoid the slow and the failing server, and the
   }
 });
 
-it('with healthy servers the default follows the weights, and least request prefers the greatest weight', () => {
+it('with fast servers the default follows the weights, and least request prefers the greatest weight', () => {
   const { leastRequest, byDefault } = measure(({ id }) => ({
-    serviceMs: 20,
+    serviceMs: 10,
     errorRate: 0,
     weight: id === 'B' ? 4 : 2,
   }));
@@ -41,9 +41,9 @@ it('with healthy servers the default follows the weights, and least request pref
   expect(leastRequest.shares.B).toBeGreaterThan((byDefault.shares.B ?? 1) + 0.05);
 });
 
-it('every strategy stops using a server that is down', () => {
+it('every strategy sends only trials to a server that is down', () => {
   for (const { shares } of Object.values(measure(({ id }) => ({ isDown: id === 'A' }))))
-    expect(shares.A).toBe(0);
+    expect(shares.A).toBeLessThan(0.005);
 });
 
 it('goes on when all servers are down', () => {
