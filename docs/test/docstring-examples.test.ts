@@ -66,7 +66,7 @@ it.each(runnable.map((example) => [example.name, example] as const))('%s runs', 
   await import(file);
 
   const printed = log.mock.calls.map((values) => format(...values));
-  const stated = code.match(/(?<=\/\/ prints: ).*/g) ?? [];
+  const stated = code.match(/(?<=\/\/ prints: |console\.log\(.*; \/\/ (?!prints: )).*/g) ?? [];
   expect(printed).toEqual(expect.arrayContaining(stated));
   // A value that is stated in a branch which never runs is wrong too.
   expect.assertions(1 + [...example.code.matchAll(statedValue)].length);
