@@ -28,6 +28,7 @@ export interface SynodErrorInit {
 }
 
 const brand: unique symbol = Symbol.for('synod.error');
+const refusalBrand: unique symbol = Symbol.for('synod.refusal');
 
 /**
  * Base of every error that a Synod package throws or rejects with.
@@ -62,6 +63,57 @@ export class SynodError extends Error {
  */
 export function isSynodError(value: unknown): value is SynodError {
   return typeof value === 'object' && value !== null && brand in value;
+}
+
+/**
+ * Returns the error to pass on when a user's function has thrown. The effect `none` of one call in that function says
+ * nothing about what it did before. So such an error is copied, with its class, fields and stack, but with the effect
+ * `unknown` and not retryable. A {@link CallRefusedError} and all other values are returned as they are.
+ */
+export function withUnknownEffect(thrown: unknown): unknown {
+  if (isCallRefusal(thrown) || !isSynodError(thrown) || thrown.effect !== 'none') return thrown;
+  // The original stays as it is, because other callers may have received it too.
+  const copy: Error = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(thrown));
+  const field = { writable: true, configurable: true };
+  return Object.defineProperties(copy, {
+    ...Object.getOwnPropertyDescriptors(thrown),
+    stack: { value: thrown.stack, ...field },
+    effect: { value: 'unknown', enumerable: true, ...field },
+    retryable: { value: false, enumerable: true, ...field },
+  });
+}
+
+/**
+ * Thrown by the handler of a call to say that it has changed nothing. The caller gets its code, message and `retryable`,
+ * with the effect `none`. Every other error of a handler has the effect `unknown`.
+ *
+ * @remarks It speaks for the whole call, so do not throw it in a function that a handler may call after a change.
+ *
+ * @example
+ * ```ts
+ * if (isPaused) throw new CallRefusedError({ code: 'PAUSED', message: 'orders are paused', retryable: true });
+ * ```
+ */
+export class CallRefusedError extends SynodError {
+  /** @throws InvalidArgumentError when the code or the message is not a string. */
+  constructor(init: Omit<SynodErrorInit, 'effect'>) {
+    if (typeof init?.code !== 'string' || typeof init.message !== 'string')
+      throw new InvalidArgumentError(
+        `the refusal is ${describeContent(init)}: it must be an object with the strings code and message`,
+      );
+    super({ code: init.code, message: init.message, retryable: init.retryable, cause: init.cause });
+    Object.defineProperty(this, refusalBrand, { value: true });
+  }
+}
+
+/** Returns whether a caught value is a {@link CallRefusedError}, from any installed copy of the package. Never throws. */
+export function isCallRefusal(value: unknown): value is CallRefusedError {
+  try {
+    return Object(value)[refusalBrand] === true;
+  } catch {
+    // The value is a proxy.
+    return false;
+  }
 }
 
 /** An argument or option is invalid. Thrown before anything was done. */

@@ -76,6 +76,7 @@ export {
 export { MajorityQuorum, majority, type VoteResult } from './engine/quorum.js';
 export type { EngineStatus, LeaseTerms, PeerProgress } from './engine/status.js';
 export {
+  CallRefusedError,
   DecodeError,
   type Effect,
   InvalidArgumentError,

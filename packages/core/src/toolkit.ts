@@ -23,7 +23,7 @@ export { BytePool } from './encoding/bytes.js';
 export { entryDataBytesMax, resolveSizes } from './engine/engine-limits.js';
 export { entryBytes, entryKinds } from './engine/entry.js';
 export { nextOrdinal, readNodeId, sameMembership } from './engine/membership.js';
-export { invariant, unreachable } from './errors.js';
+export { invariant, isCallRefusal, unreachable, withUnknownEffect } from './errors.js';
 export { parseIncarnation, parseNodeId } from './ids.js';
 export * from './options.js';
 export * from './output.js';

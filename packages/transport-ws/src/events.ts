@@ -93,7 +93,19 @@ export type TransportEvent =
       readonly type: 'callbackFailed';
       readonly callback: string;
       readonly reason: string;
+      /** The stacks of the error and of its causes; `undefined` if it has none. */
+      readonly stack: string | undefined;
       readonly times: number;
+    }
+  /**
+   * The handler of a call from `peer` threw `error`, or its result could not be sent. Not emitted for a
+   * `CallRefusedError` without a cause, or if the handler only stopped because of its signal.
+   */
+  | {
+      readonly type: 'handlerFailed';
+      readonly peer: NodeId;
+      readonly method: string;
+      readonly error: unknown;
     }
   /**
    * Payloads are being dropped. Consecutive drops on the same lane and for the same reason cause only one event; the

@@ -26,6 +26,7 @@
  * @packageDocumentation
  */
 
+export { CallRefusedError } from '@synod/core';
 export type { Schema, SchemaResult } from '@synod/core/toolkit';
 export type { CallHandler, IncomingCall, TransportCallbacks } from './callbacks.js';
 export { ExchangeError, type ExchangeErrorCode } from './calls/exchange-error.js';

@@ -1,10 +1,10 @@
-import { ByteWriter, SynodError } from '@synod/core';
+import { ByteWriter } from '@synod/core';
 import { beginFrame, endFrame } from '@synod/integrity';
 import { FaultProxy } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type ExchangeItem, itemTag, writeItemHead } from '../src/calls/exchange-items.js';
 import { exchangeFrameKind } from '../src/connection/batch.js';
-import { ExchangeError } from '../src/index.js';
+import { CallRefusedError, ExchangeError } from '../src/index.js';
 import { RawPeer } from './raw-peer.js';
 import {
   bytesOf,
@@ -125,7 +125,7 @@ describe('a call', () => {
   it('rejects with what its handler threw, including code and effect', async () => {
     const { a, b } = await startPair();
     b.transport.handle('refuse', () => {
-      throw new SynodError({ code: 'NOT_LEADER', message: 'n3 leads', effect: 'none', retryable: true });
+      throw new CallRefusedError({ code: 'NOT_LEADER', message: 'n3 leads', retryable: true });
     });
     b.transport.handle('break', () => {
       throw new Error('out of cheese\n\u001b[31m');

@@ -1,7 +1,14 @@
 import { SynodError } from '@synod/core';
 import { afterEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { z } from 'zod';
-import { type IncomingCall, type Schema, typedCalls, withSchema } from '../src/index.js';
+import {
+  CallRefusedError,
+  type IncomingCall,
+  type Method,
+  type Schema,
+  typedCalls,
+  withSchema,
+} from '../src/index.js';
 import { bytesOf, closeNodes, startPair } from './test-node.js';
 
 afterEach(closeNodes);
@@ -9,7 +16,7 @@ afterEach(closeNodes);
 const invalid = { code: 'INVALID_ARGUMENT', effect: 'none' };
 const cyclic: unknown[] = [];
 cyclic.push(cyclic);
-const notJson = [new Date(), new Map(), Buffer.of(1), Number.NaN, 1n, () => 1, [undefined], cyclic];
+const unsendable = [new (class User {})(), Symbol('odd'), () => 1, cyclic];
 
 describe('a typed call', () => {
   it('has the types of its method, also on a node that only calls', async () => {
@@ -37,23 +44,39 @@ describe('a typed call', () => {
     await expect(call('b', 'toString')).rejects.toMatchObject({ code: 'NO_SUCH_METHOD' });
   });
 
-  it('carries JSON data unchanged, and refuses all other values in both directions', async () => {
+  it('needs no input if its method gives that no type', async () => {
     const { a, b } = await startPair();
-    const methods = { echo: (value: unknown) => value, odd: (at: number) => ({ field: notJson[at] }) };
+    const call = typedCalls(a.transport, { who: (_, { from }) => from, twice: (x: number) => 2 * x });
+    const methods = { who: async (_, { from }) => from } satisfies Record<string, Method>;
+    const callBack = typedCalls(b.transport, methods);
+    const results = [await call('b', 'who'), await callBack('a', 'who', undefined, {})] as const;
+    expectTypeOf(results).toEqualTypeOf<readonly [string, string]>();
+    expect(results).toEqual(['a', 'b']);
+  });
+
+  it('carries data unchanged, and refuses all other values in both directions', async () => {
+    const { a, b } = await startPair();
+    const methods = { echo: (value: unknown) => value, odd: (at: number) => ({ field: unsendable[at] }) };
     typedCalls(b.transport, methods);
     const call = typedCalls(a.transport, methods);
-    for (const value of [undefined, null, '', 'ü\ud800', 0, false, [{ a: [1.5], b: undefined }]])
-      expect(await call('b', 'echo', value)).toEqual(value);
-    for (const [at, value] of notJson.entries()) {
+    const row = {
+      at: new Date(),
+      tags: new Map([[1n, new Set('a')]]),
+      bytes: [Buffer.of(1), Uint8Array.of(2)],
+    };
+    for (const value of [row, undefined, null, '', 'ü\ud800', 0, false, [{ a: [1.5], b: undefined }]])
+      expect(await call('b', 'echo', value)).toStrictEqual(value);
+    for (const [at, value] of unsendable.entries()) {
       await expect(call('b', 'echo', value)).rejects.toMatchObject(invalid);
       await expect(call('b', 'odd', at)).rejects.toMatchObject({ code: 'HANDLER_FAILED', effect: 'unknown' });
     }
-    await expect(call('b', 'echo', { at: [Number.NaN] })).rejects.toThrow('NaN in "at"');
+    await expect(call('b', 'echo', { at: [() => 1] })).rejects.toThrow('value.at[0]');
   });
 
   it.each([
     [Object.assign(new Error('no such user'), { code: 'not-found' }), 'not-found', 'unknown'],
-    [new SynodError({ code: 'NOT_FOUND', message: 'no such user' }), 'NOT_FOUND', 'none'],
+    [new SynodError({ code: 'NOT_FOUND', message: 'no such user' }), 'NOT_FOUND', 'unknown'],
+    [new CallRefusedError({ code: 'NOT_FOUND', message: 'no such user' }), 'NOT_FOUND', 'none'],
     [Object.assign(new Error('no such user'), { code: 'no\ncode' }), 'HANDLER_FAILED', 'unknown'],
     [new Error('no such user'), 'HANDLER_FAILED', 'unknown'],
   ])("rejects with the code of the handler's error (%#)", async (error, code, effect) => {
@@ -71,11 +94,31 @@ describe('a typed call', () => {
   it('does not report the effect none for an invalid call that its handler made', async () => {
     const { a, b } = await startPair();
     const inner = typedCalls<{ echo(value: unknown): unknown }>(b.transport);
-    const methods = { badInput: () => inner('a', 'echo', new Date()), badPeer: () => inner('b', 'echo') };
+    const methods = { badInput: () => inner('a', 'echo', cyclic), badPeer: () => inner('b', 'echo') };
     typedCalls(b.transport, methods);
     const call = typedCalls<typeof methods>(a.transport);
     for (const name of ['badInput', 'badPeer'] as const)
       await expect(call('b', name)).rejects.toMatchObject({ ...invalid, effect: 'unknown' });
+  });
+
+  it('does not take the refusal of an inner call for its own', async () => {
+    const { a, b } = await startPair();
+    const refusal = new CallRefusedError({ code: 'BUSY', message: 'later', retryable: true });
+    const inner = { busy: () => Promise.reject(refusal), count: withSchema(z.int(), (count) => count) };
+    typedCalls(a.transport, inner);
+    const callInner = typedCalls(b.transport, inner);
+    const methods = {
+      remote: () => callInner('a', 'busy'),
+      local: (_: undefined, call: IncomingCall) => inner.count(0.5, call),
+    };
+    typedCalls(b.transport, methods);
+    const call = typedCalls<typeof methods>(a.transport);
+    await expect(call('b', 'remote')).rejects.toMatchObject({
+      code: 'BUSY',
+      effect: 'unknown',
+      retryable: false,
+    });
+    await expect(call('b', 'local')).rejects.toMatchObject({ ...invalid, effect: 'unknown' });
   });
 
   it("passes its options on, so that cancelling it aborts the handler's signal", async () => {
@@ -133,6 +176,7 @@ describe('a schema', () => {
     const call = typedCalls(a.transport, methods);
     await expect(call('b', 'double', 'x')).rejects.toMatchObject(invalid);
     expect(await call('b', 'double', '4')).toBe(8);
+    expect(b.recorder.events('handlerFailed')).toMatchObject([{ error: { cause: expect.any(SyntaxError) } }]);
   });
 });
 
@@ -144,6 +188,8 @@ it('mistakes in the declaration are refused at once', async () => {
   expect(() => typedCalls(a.transport, new Service())).toThrow('plain object of functions');
   // @ts-expect-error A method must be a function.
   expect(() => typedCalls(a.transport, { run: 7 })).toThrow('methods.run');
+  // @ts-expect-error A refusal needs a code.
+  expect(() => new CallRefusedError('busy')).toThrow('code and message');
   // @ts-expect-error This is no schema.
   expect(() => withSchema({}, () => 1)).toThrow('Standard Schema');
 });

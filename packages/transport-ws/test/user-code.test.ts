@@ -4,10 +4,12 @@
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { setTimeout } from 'node:timers/promises';
+import { inspect } from 'node:util';
 import type { TransportHandler } from '@synod/core';
 import { eventually } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { WebSocketTransportOptions } from '../src/index.js';
+import { CallRefusedError, type WebSocketTransportOptions } from '../src/index.js';
 import { bytesOf, CallRecorder, closeNodes, failureOf, startNode, startPair, urlOf } from './test-node.js';
 
 afterEach(closeNodes);
@@ -176,6 +178,48 @@ describe('a handler of calls', () => {
     b.transport.handle('notify later', async () => {});
     expect(await a.transport.call('b', 'notify', bytesOf('x'))).toEqual(new Uint8Array(0));
     expect(await a.transport.call('b', 'notify later', bytesOf('x'))).toEqual(new Uint8Array(0));
+  });
+
+  function faultyStep(): never {
+    throw new Error('a mistake', { cause: new Error('its private cause') });
+  }
+
+  it('that throws reports each error to its own process, and no stack or cause to the caller', async () => {
+    const { a, b } = await startPair();
+    b.transport.handle('order', faultyStep);
+    const failures = await Promise.all([1, 2].map(() => failureOf(a.transport.call('b', 'order'))));
+    expect(inspect(failures)).not.toMatch(/faultyStep|private cause/);
+    const error = { stack: expect.stringContaining('faultyStep'), cause: expect.any(Error) };
+    const event = { peer: 'a', method: 'order', error };
+    expect(b.recorder.events('handlerFailed')).toMatchObject([event, event]);
+    expect(b.transport.stats().callbackFailures).toBe(2);
+  });
+
+  it('that throws causes a warning with stack and cause if there is no listener', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue(undefined);
+    const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, onEvent: undefined });
+    const a = await startNode('a', { peers: { b: urlOf(b) } });
+    b.transport.handle('order', faultyStep);
+    await a.transport.waitForPeer('b');
+    await failureOf(a.transport.call('b', 'order'));
+    const detail = expect.stringMatching(/faultyStep.*private cause/s);
+    expect(warn).toHaveBeenCalledWith(
+      expect.stringContaining('"order"'),
+      expect.objectContaining({ detail }),
+    );
+  });
+
+  it('that refuses, or stops because of its signal, has not failed', async () => {
+    const { a, b } = await startPair();
+    const controller = new AbortController();
+    b.transport.handle('wait', async ({ signal }) => {
+      controller.abort();
+      await setTimeout(60_000, undefined, { signal });
+    });
+    b.transport.handle('refuse', () => Promise.reject(new CallRefusedError({ code: 'NO', message: 'no' })));
+    await failureOf(a.transport.call('b', 'wait', undefined, { signal: controller.signal }));
+    await failureOf(a.transport.call('b', 'refuse'));
+    expect(b.recorder.events('handlerFailed')).toEqual([]);
   });
 
   it('cannot be called by its own node', async () => {

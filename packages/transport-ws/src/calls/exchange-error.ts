@@ -1,6 +1,6 @@
 /** The error of failed calls. Its `effect` tells whether the other side may have executed the request. */
-import { isSynodError, type NodeId, SynodError } from '@synod/core';
-import { describeThrown } from '@synod/core/toolkit';
+import { type NodeId, SynodError } from '@synod/core';
+import { describeThrown, isCallRefusal } from '@synod/core/toolkit';
 import type { Failure } from './exchange-items.js';
 
 /**
@@ -35,7 +35,7 @@ export type ExchangeErrorCode =
 /**
  * Error of a failed call.
  *
- * @remarks `effect` is `none` when the handler certainly did not run, and `unknown` when it may have run. `code` is an
+ * @remarks `effect` is `none` when the handler certainly did not run or threw a `CallRefusedError`, and otherwise `unknown`. `code` is an
  * {@link ExchangeErrorCode}, or the code of the error that the peer's handler threw.
  */
 export class ExchangeError extends SynodError {
@@ -91,13 +91,9 @@ export function indefiniteFailure(code: ExchangeErrorCode, message: string): Fai
 export function failureOf(thrown: unknown): Failure {
   const message = describeThrown(thrown);
   try {
-    if (isSynodError(thrown) && typeof thrown.code === 'string')
-      return {
-        code: thrown.code,
-        message,
-        effect: thrown.effect === 'none' ? 'none' : 'unknown',
-        retryable: thrown.retryable === true,
-      };
+    if (isCallRefusal(thrown))
+      return { code: String(thrown.code), message, effect: 'none', retryable: thrown.retryable === true };
+    // The effect of any other error is that of one step of the handler, which says nothing about its earlier steps.
     if (typeof thrown === 'object' && thrown !== null && 'code' in thrown && typeof thrown.code === 'string')
       return { code: thrown.code, message, effect: 'unknown', retryable: false };
   } catch {
