@@ -74,7 +74,8 @@ export interface Client extends AsyncDisposable {
    *
    * @param work - Must stop when the signal of its lock is aborted.
    * @returns What the work returns. Rejects with what it throws, and with `SESSION_LOST` if it returns after the lock was lost.
-   * An `EtcdError` from the work keeps its code, but has the effect `unknown`, because a part of the work has run.
+   * An error of any Synod package keeps its class and code, but has the effect `unknown`, because a part of the work has
+   * run. Only a `CallRefusedError` keeps `none`.
    * @example
    * ```ts
    * await client.withLock('restock', ({ guard }) => stock.put('pears', 9, { when: [guard] }));

@@ -1,4 +1,5 @@
 /** Members that answer without working, outages and shutdowns, on a scripted store in virtual time. */
+import { CallRefusedError, StorageFullError } from '@synod/core';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type Client, EtcdError, type Lock } from '../src/index.js';
 import {
@@ -210,6 +211,20 @@ test('work that releases its lock after it has blocked the event loop for too lo
   });
   await expect(working).rejects.toMatchObject({ code: 'SESSION_LOST' });
   expect(warnings).toEqual([expect.stringMatching(/the lock "job" .* is lost/)]);
+});
+
+test('work under a lock that fails in another package may have had an effect, unless it refuses', async () => {
+  const { client } = clientOf(member('one').channel);
+  const failWith = (error: Error) =>
+    client.withLock('job', () => Promise.reject(error)).catch((thrown: unknown) => thrown);
+  const inner = new StorageFullError('the second write', new Error('ENOSPC'));
+  const { code, message, stack, cause } = inner;
+  const outer = await failWith(inner);
+  expect(outer).toBeInstanceOf(StorageFullError);
+  expect(outer).toMatchObject({ code, message, stack, cause, effect: 'unknown', retryable: false });
+  expect(inner.effect).toBe('none');
+  for (const own of [new Error('a mistake'), new CallRefusedError({ code: 'SOLD_OUT', message: 'sold out' })])
+    expect(await failWith(own)).toBe(own);
 });
 
 test('a false condition of work that still leads during close is reported as its own failure', async () => {

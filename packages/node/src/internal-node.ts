@@ -21,6 +21,7 @@ import {
   parseFunctions,
   parseInteger,
   parseKnown,
+  withUnknownEffect,
 } from '@synod/core/toolkit';
 import { BatchWindow } from './calls/batch-window.js';
 import { type CallOptions, checkCall, parseCallOptions } from './calls/call-table.js';
@@ -147,7 +148,7 @@ export class InternalNode<Result> implements ClusterNode<Result> {
     );
     addresses.setMembership(driver.members.membership, driver.members.index);
     for (const method of [methods.submit, methods.submitFreeing])
-      peers.handle(method, (command, _, timeoutMs) =>
+      peers.handleOwn(method, (command, _, timeoutMs) =>
         this.#proposeForwarded(command, { timeoutMs, freesSpace: method === methods.submitFreeing }),
       );
     events.subscribe(({ event }) => this.#follow(event));
@@ -474,7 +475,11 @@ export class InternalNode<Result> implements ClusterNode<Result> {
     };
     lifecycle.state = 'stopping';
     await handOver(leaving, transferMs);
-    await drain?.();
+    try {
+      await drain?.();
+    } catch (error) {
+      throw withUnknownEffect(error);
+    }
     // Another node that is shutting down may have transferred the leadership to this node in the meantime.
     await handOver(leaving, transferMs / 2);
   }

@@ -128,6 +128,13 @@ describe.each(engineNames)('%s', (engine) => {
       });
   });
 
+  it('does not say that nothing happened when a call fails in the drain of close', async () => {
+    const world = new Nodes(engine);
+    const { node } = await world.start('n1', { founders: ['n1'] });
+    const closing = node.close({ drain: () => node.barrier({ signal: AbortSignal.abort() }) });
+    await expect(world.ended(closing)).rejects.toMatchObject({ code: 'ABORTED', effect: 'unknown' });
+  });
+
   it('gives up closing on a disk that hangs, and closes when it answers', async () => {
     const world = new Nodes(engine);
     const disk = deferred();

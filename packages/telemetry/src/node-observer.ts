@@ -172,7 +172,7 @@ export class NodeObserver {
         if (tracing === undefined) return engine;
         const tracer = new tracing.WriteTracer(engine, {
           call: (peer, method, payload) => peers.call(peer, method, payload, traceCallMs),
-          handle: (method, handler) => peers.handle(method, (payload) => handler({ payload })),
+          handle: (method, handler) => peers.handleOwn(method, (payload) => handler({ payload })),
         });
         this.#tracer = tracer;
         return tracer.engine;

@@ -107,7 +107,8 @@ export interface Keys<Value, Input = Value> {
    * Replaces a value by a function of it, without losing concurrent updates (compare-and-set). The key keeps its
    * session or its time of expiry, unless another one is given.
    *
-   * @param change - Gets the current value, or `undefined`. It runs again if somebody else wrote the key meanwhile.
+   * @param change - Gets the current value, or `undefined`. It runs again if somebody else wrote the key meanwhile,
+   * so it must be safe to repeat. If it throws, the key is not written, and the update rejects with that error.
    */
   update(
     key: string,

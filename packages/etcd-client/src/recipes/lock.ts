@@ -6,7 +6,13 @@
  * copy of a request can neither create the key again nor delete that of a later attempt. If locks follow each other closely
  * and the key was requested only once, a release deletes only that version of the key, and the next lock takes the lease.
  */
-import { describeValue, parseFunction, parseInteger, parseString } from '@synod/core/toolkit';
+import {
+  describeValue,
+  parseFunction,
+  parseInteger,
+  parseString,
+  withUnknownEffect,
+} from '@synod/core/toolkit';
 import { backoffMs, type CallOptions, parseOptions, Scope, waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { abortError, EtcdError, hasCode, isTransient } from '../errors.js';
@@ -130,9 +136,9 @@ export async function withLock<Value>(
       const value = await work(lock);
       if (!lease.wasLost) return value;
     } catch (error) {
-      // The effect of one call says nothing about what the work did before it. A subclass is the application's own error.
+      // The effect of one call says nothing about what the work did before it.
       if (!(error instanceof EtcdError) || error.constructor !== EtcdError || error.effect !== 'none')
-        throw error;
+        throw withUnknownEffect(error);
       throw new EtcdError(
         error.code,
         `the work under ${claim.subject} failed: ${error.message}`,

@@ -20,7 +20,7 @@ export class ClosingTogether {
 
   constructor(node: InternalNode<unknown>) {
     this.#node = node;
-    node.peers.handle(method, () => Uint8Array.of(Number(this.#isClientClosing)));
+    node.peers.handleOwn(method, () => Uint8Array.of(Number(this.#isClientClosing)));
   }
 
   /** Resolves when this node's client and those of its connected peers have finished closing, or a limit has passed. */

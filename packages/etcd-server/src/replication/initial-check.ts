@@ -7,7 +7,7 @@ const timeoutMs = 3000;
 
 /** Answers the checks of other members. Returns a function that stops it. */
 export function answerInitialChecks({ node, machine }: ReplicatedKv): () => void {
-  return node.peers.handle(method, async (request) => {
+  return node.peers.handleOwn(method, async (request) => {
     const revision = new ByteReader(request).varint();
     await node.barrier({ timeoutMs });
     // This member has caught up after the other one, so a later revision means a different history.

@@ -96,7 +96,7 @@ export class LeaseExpiry {
     this.#graceMs = failoverMs;
     this.#clock = kv.node.platform.clock;
     this.#handover = new LeaseHandover(kv.node, failoverMs);
-    this.#stopAnswering = kv.node.peers.handle(method, async (request) => {
+    this.#stopAnswering = kv.node.peers.handleOwn(method, async (request) => {
       const bytes = Buffer.from(request);
       const answer = new ByteWriter(16);
       answer.varint(await this.#answer(bytes.readBigInt64LE(1), bytes[0] === 1));

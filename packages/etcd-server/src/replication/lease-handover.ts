@@ -22,7 +22,7 @@ export class LeaseHandover {
   constructor(node: InternalNode<unknown>, failoverMs: number) {
     this.#node = node;
     this.#failoverMs = failoverMs;
-    this.close = node.peers.handle(method, (token) =>
+    this.close = node.peers.handleOwn(method, (token) =>
       this.#offer?.token === Buffer.from(token).toString() && node.platform.clock.now() < this.#offer.untilMs
         ? this.#offer.times
         : new Uint8Array(0),

@@ -1,6 +1,6 @@
-import { ByteReader, Random, SynodError, type Transport } from '@synod/core';
+import { ByteReader, CallRefusedError, Random, SynodError, type Transport } from '@synod/core';
 import { ManualClock } from '@synod/core/memory';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { Platform } from '../contracts/platform.js';
 import { PeerCalls } from './peer-calls.js';
 
@@ -76,12 +76,31 @@ it.each([
   ['a node with other founders', 'bbbbbbbb', 'IDENTITY_MISMATCH'],
 ])('lets the caller try again after a refusal by %s', async (_, cluster, code) => {
   const { start, deliver } = network();
-  start('b', cluster).handle('echo', () =>
+  start('b', cluster).handleOwn('echo', () =>
     Promise.reject(new SynodError({ code: 'CLOSED', message: 'closed' })),
   );
   const refused = call(start('a'));
   await deliver(0, 1);
   expect(await refused).toMatchObject({ code, effect: 'none', retryable: true });
+});
+
+it("reports the effect none for a user's handler only if that refuses the call itself", async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue(undefined);
+  const { start, deliver } = network();
+  const [a, b] = [start('a'), start('b')];
+  const refuse = () =>
+    Promise.reject(new CallRefusedError({ code: 'BUSY', message: 'busy', retryable: true }));
+  b.handle('inner', refuse);
+  b.handle('echo', (request) => (request[0] === 0 ? refuse() : b.call('b', 'inner', request)));
+  const errors = Promise.all([call(a, 0), call(a, 1)]);
+  await deliver(0, 1, 2, 3);
+  expect(await errors).toMatchObject([
+    { code: 'BUSY', effect: 'none', retryable: true },
+    { code: 'BUSY', effect: 'unknown', retryable: false },
+  ]);
+  expect(warn.mock.calls).toMatchObject([
+    [expect.stringContaining('echo'), { detail: expect.stringContaining('busy') }],
+  ]);
 });
 
 it('takes an answer that is read just after a late timer', async () => {

@@ -16,11 +16,14 @@ import {
 import {
   afterCallTimeout,
   describeThrown,
+  guarded,
+  isCallRefusal,
   onAbort,
   parseBytes,
   parseFunction,
   parseString,
   timerDelayMsMax,
+  withUnknownEffect,
 } from '@synod/core/toolkit';
 import { OverloadedError } from '../contracts/errors.js';
 import { payloadKinds } from '../contracts/payloads.js';
@@ -29,8 +32,8 @@ import { type CallOptions, checkCall } from './call-table.js';
 import { limitWait } from './limit-wait.js';
 
 /**
- * Answers a call. If it throws a SynodError, the caller gets its code, message and effect. So a handler that
- * has changed something must not pass on a later error whose effect is `none`.
+ * Answers a call. If it throws a SynodError, the caller gets its code and message. The effect is `unknown`, unless
+ * that is a `CallRefusedError`. The first other error also causes a process warning, with its stack.
  *
  * @param request - A view that is valid only until the handler returns or first waits, so copy what you keep.
  * @param timeoutMs - The caller's time limit in milliseconds.
@@ -101,9 +104,32 @@ export class PeerCalls {
    * @throws InvalidArgumentError when the method already has a handler.
    */
   handle(method: string, handler: PeerCallHandler): () => void {
+    parseFunction(handler, 'handler');
+    const warn = guarded(`the handler of ${parseString(method, 'method')}`, (error: unknown) =>
+      Promise.reject(error),
+    );
+    return this.handleOwn(method, async (request, from, timeoutMs) => {
+      try {
+        return await handler(request, from, timeoutMs);
+      } catch (error) {
+        // The caller can be a handler on this node, which must not pass the refusal on as its own.
+        if (isCallRefusal(error)) throw new SynodError(error);
+        warn(error);
+        throw withUnknownEffect(error);
+      }
+    });
+  }
+
+  /**
+   * Like {@link PeerCalls.handle}, for Synod's own handlers: the caller gets the effect of every SynodError. So a handler
+   * that has changed something must not pass on a later error whose effect is `none`.
+   *
+   * @internal
+   */
+  handleOwn(method: string, handler: PeerCallHandler): () => void {
     if (this.#handlers.has(method))
       throw new InvalidArgumentError(`the method ${method} already has a handler: remove that one first`);
-    this.#handlers.set(parseString(method, 'method'), parseFunction(handler, 'handler'));
+    this.#handlers.set(method, handler);
     return () => void this.#handlers.delete(method);
   }
 

@@ -58,7 +58,7 @@ export class DiskSpaceWatch {
     this.#deps = deps;
     this.#retryTicks = Math.max(1, Math.round(retryMs / deps.tickMs));
     deps.storage.space?.keepFree?.(() => deps.taker.bytesNeeded());
-    deps.peers.handle(hasSpaceMethod, () => Uint8Array.of(deps.storage.space?.isFull ? 0 : 1));
+    deps.peers.handleOwn(hasSpaceMethod, () => Uint8Array.of(deps.storage.space?.isFull ? 0 : 1));
   }
 
   /** Advances the time by one tick. */

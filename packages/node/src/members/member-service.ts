@@ -77,8 +77,8 @@ export class MemberService implements NodeMembers {
     const { peers, incarnations } = deps;
     // A node that knows no leader may be an older copy that has not been checked yet.
     const isAccepted = () => deps.driver.leader !== undefined && incarnations.loss === undefined;
-    peers.handle(methods.urls, () => encode(isAccepted() ? addresses.listed(deps.id) : {}));
-    peers.handle(methods.record, async (payload) => {
+    peers.handleOwn(methods.urls, () => encode(isAccepted() ? addresses.listed(deps.id) : {}));
+    peers.handleOwn(methods.record, async (payload) => {
       for (const { id, incarnation } of parseArray(decode(payload) as readonly PeerHello[], 'peers')) {
         const refusal = await incarnations.recordPeer({ id, incarnation });
         if (refusal === undefined) continue;
@@ -90,7 +90,7 @@ export class MemberService implements NodeMembers {
       if (incarnations.admission.admitted) return new Uint8Array();
       throw new SynodError({ code: 'NOT_READY', message: `${deps.id} is not admitted yet`, retryable: true });
     });
-    peers.handle(methods.request, async (payload) => {
+    peers.handleOwn(methods.request, async (payload) => {
       const { request, timeoutMs } = decode(payload) as Fields;
       return encode(await this.#lead(parseMemberRequest(request), parseInteger(timeoutMs, 'timeoutMs', 1)));
     });

@@ -68,8 +68,8 @@ export class VoterChanges {
   /** Answers other nodes, and sends requests until the node ends. A node without a list can still be the leader. */
   start(): void {
     const { peers } = this.#node;
-    peers.handle(methods.statement, () => encode(this.#statement()));
-    peers.handle(methods.request, async (payload) =>
+    peers.handleOwn(methods.statement, () => encode(this.#statement()));
+    peers.handleOwn(methods.request, async (payload) =>
       encode((await this.#lead(parseIds(decode(payload)))) ?? null),
     );
     if (this.#deps.wanted.voters.length > 0) this.#node.every(intervalMs, () => void this.#ask());

@@ -28,7 +28,7 @@ export function explainer(observe: () => Observation | Promise<Observation>): ()
 
 /** Responds to status requests from peers. A request for another node's status is forwarded to that node. */
 export function answerStatusCalls({ id, peers }: InternalNode<unknown>, own: () => NodeStatusDocument): void {
-  peers.handle(method, (payload) => {
+  peers.handleOwn(method, (payload) => {
     const wanted = Buffer.from(payload).toString();
     return wanted === id
       ? Buffer.from(JSON.stringify(own()))

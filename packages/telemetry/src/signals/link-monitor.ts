@@ -34,7 +34,7 @@ export function answerPings(
   process: ProcessMonitor,
   linkTo: (peer: NodeId) => LinkMonitor | undefined,
 ): void {
-  node.peers.handle('ping', (greeting, from) => {
+  node.peers.handleOwn('ping', (greeting, from) => {
     linkTo(from)?.pinged(Buffer.from(greeting.subarray(0, reportBytesMax)).toString());
     return Buffer.from(`${Date.now()} ${node.urlsOf(node.id).client ?? ''} ${Math.round(process.lateMs)}`);
   });
