@@ -17,8 +17,9 @@ const mayUsePromises = [
   // Helpers of integrity, the balancer and the transport, which share no other package.
   'packages/core/src/deferred.ts',
   'packages/core/src/output.ts',
-  // Separate entry points that send HTTP requests.
+  // Separate entry points that use the network.
   'packages/balancer/src/fetch/',
+  'packages/integrity/src/stream/udp-server.ts',
 ];
 /** Functions that open a part of a node. Products call `openInternalNode`, so that a node is assembled in one place. */
 const partOpeners = /^(create(Web)?SocketTransport|(create|restore)(Raft|MultiPaxos)Engine)$/;

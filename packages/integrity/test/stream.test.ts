@@ -4,46 +4,14 @@ import { Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { InvalidArgumentError, Random } from '@synod/core';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { DeliveryStream, type StreamOptions } from '../src/stream/index.js';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { DeliveryStream } from '../src/stream/index.js';
+import { after, Link, useVirtualTime, wait } from './stream-link.js';
 
-beforeEach(
-  () => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setImmediate', 'performance'] }),
-);
-afterEach(() => void vi.useRealTimers());
+useVirtualTime();
 
-/** A client and a listening server, up to 10 ms apart, on a link that carries at most 1200 bytes per datagram. */
-class Link {
-  /** Returns what arrives for a datagram. */
-  carry = (datagram: Uint8Array, _to: 'client' | 'server'): readonly Uint8Array[] => [datagram];
-  client = this.streamTo('server');
-  server = this.streamTo('client');
-
-  streamTo(to: 'client' | 'server', options: StreamOptions = {}): DeliveryStream {
-    const travelling: Uint8Array[] = [];
-    const arrive = () => {
-      for (const bytes of travelling.splice(0)) if (bytes.length <= 1200) this[to].receive(bytes);
-    };
-    const send = (datagram: Uint8Array) => {
-      // A stream that was replaced stands for a killed process.
-      if (stream !== this.client && stream !== this.server) return;
-      for (const bytes of this.carry(datagram, to)) if (travelling.push(bytes) === 1) setTimeout(arrive, 10);
-    };
-    const stream: DeliveryStream = new DeliveryStream({ send, listen: to === 'client', ...options });
-    return stream;
-  }
-}
-
-const wait = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 const write = (stream: DeliveryStream, data: Uint8Array) => pipeline(Readable.from([data]), stream);
 const arrives = async (stream: DeliveryStream, data: Buffer) => data.equals(await buffer(stream));
-
-/** Lets time pass, and returns for each promise its value, the code of its error, or `pending`. */
-async function after(ms: number, ...promises: readonly Promise<unknown>[]): Promise<unknown[]> {
-  const outcomes = promises.map((promise) => promise.catch(({ code }) => code));
-  await wait(ms);
-  return Promise.all(outcomes.map((outcome) => Promise.race([outcome, 'pending'])));
-}
 
 describe('a transfer', () => {
   it.each([0, 1, 1158, 200_000])(
@@ -83,6 +51,40 @@ describe('a transfer', () => {
       }
     },
   );
+
+  it('keeps its speed with 10 % loss', async () => {
+    const data = randomBytes(1e6);
+    let totalMs = 0;
+    for (let seed = 1; seed <= 8; seed++) {
+      const link = new Link();
+      link.delayMs = 1;
+      await wait(100);
+      link.lose(0.1, seed);
+      const startMs = performance.now();
+      let lastMs = Number.POSITIVE_INFINITY;
+      link.server.on('data', () => {
+        lastMs = performance.now();
+      });
+      expect(await after(10_000, write(link.client, data))).toEqual([undefined]);
+      totalMs += lastMs - startMs;
+    }
+    // It takes 23 ms. With one acknowledgement for each batch of datagrams, it would take 45.
+    expect(totalMs / 8).toBeLessThan(32);
+  });
+
+  it('begins with one `connect` on each side, but only when there is a peer', async () => {
+    const link = new Link();
+    const events: string[] = [];
+    for (const side of ['client', 'server'] as const)
+      for (const event of ['connect', 'data']) link[side].on(event, () => events.push(`${side} ${event}`));
+    link.client.end('file');
+    link.lose(1, 1);
+    await wait(1000);
+    expect(events).toEqual([]);
+    link.lose(0, 1);
+    await wait(5000);
+    expect(events).toEqual(['client connect', 'server connect', 'server data']);
+  });
 
   it('continues in one direction after the other has ended', async () => {
     const { client, server } = new Link();

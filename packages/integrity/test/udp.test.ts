@@ -27,6 +27,9 @@ it.each(['a name', 'a connected socket', 'a connecting socket'])(
     const client = udpStream(own, way === 'a name' ? { host: 'localhost', port } : {});
     const sent = 'echo '.repeat(50_000);
     client.end(sent);
+    await Promise.all([once(client, 'connect'), once(server, 'connect')]);
+    expect([client.remoteAddress, client.remotePort]).toEqual(['127.0.0.1', port]);
+    expect([server.remoteAddress, server.remotePort]).toEqual(['127.0.0.1', own.address().port]);
     const [echo] = await Promise.all([
       text(client),
       pipeline(server, server),

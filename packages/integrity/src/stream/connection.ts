@@ -12,7 +12,13 @@ import type { Segment } from '../ack-retry/segments.js';
 import { DeliverySender } from '../ack-retry/sender.js';
 import type { SenderStatus } from '../ack-retry/sender-values.js';
 import { openFrame } from '../frame.js';
-import { decodeHeartbeat, encodeHeartbeat, type Heartbeat, type Phase } from './heartbeat.js';
+import {
+  decodeHeartbeat,
+  encodeHeartbeat,
+  encodeStateless,
+  type Heartbeat,
+  type Phase,
+} from './heartbeat.js';
 
 /** Status of a {@link DeliveryStream}. Counters start when the stream is created. */
 export interface StreamStatus {
@@ -35,7 +41,7 @@ export interface ConnectionSettings {
 }
 
 /** Number of bytes that a side accepts beyond those that its application has read. */
-const bufferBytes = 16 * 2 ** 20;
+export const bufferBytes = 16 * 2 ** 20;
 /** Number of blocks that may wait in the sender for their first transmission. */
 const unsentBlocksMax = 512;
 const heartbeatMs = 1000;
@@ -63,6 +69,8 @@ export class Connection {
   closeReason: SynodError | undefined;
   sentBytes = 0;
   receivedBytes = 0;
+  /** Offset of the bytes that only announce the end, so that a peer which has closed does not miss them. */
+  trailerOffset: number | undefined;
   readonly #settings: ConnectionSettings;
   readonly #sender: DeliverySender;
   readonly #receiver: DeliveryReceiver;
@@ -87,6 +95,11 @@ export class Connection {
   /** Begins the handshake, if this side only listened so far. */
   connect(): void {
     this.#heartbeatAtMs ??= 0;
+  }
+
+  /** Whether the handshake has succeeded. */
+  get hasPeer(): boolean {
+    return this.#peer.id !== 0;
   }
 
   /** Handles a datagram from anyone. */
@@ -122,15 +135,7 @@ export class Connection {
       this.#counts.foreign++;
       if (phase !== 'open') return;
       // The sender is the peer of an earlier process at this address. Tell it that its stream no longer exists.
-      const reset = {
-        from: to,
-        to: from,
-        limit: 0,
-        receivedBytes: 0,
-        hasSentAll: false,
-        hasReceivedAll: false,
-      };
-      this.outgoing.push(encodeHeartbeat({ phase: 'closed', ...reset }));
+      this.outgoing.push(encodeStateless('closed', to, from));
     }
   }
 
@@ -161,6 +166,7 @@ export class Connection {
 
   /** Takes as many of the bytes as flow control allows, and returns their number. They are copied. */
   write(bytes: Uint8Array, nowMs: number): number {
+    if (this.trailerOffset !== undefined && this.isClosedAfterAnswer) return bytes.length;
     if (this.phase !== 'open') return 0;
     const sender = this.#sender;
     const blockBytes = this.#settings.datagramBytesMax - dataOverheadBytes;
@@ -191,9 +197,8 @@ export class Connection {
   /** Whether the peer has received every byte, sent a complete answer, and then closed. */
   get isClosedAfterAnswer(): boolean {
     const hasAnswered = this.hasReceivedAll && this.receivedBytes > 0;
-    return (
-      hasAnswered && this.#peer.receivedBytes === this.sentBytes && this.closeReason?.code === 'PEER_CLOSED'
-    );
+    const hasAll = this.#peer.receivedBytes >= (this.trailerOffset ?? this.sentBytes);
+    return hasAnswered && hasAll && this.closeReason?.code === 'PEER_CLOSED';
   }
 
   /** Ends the direction to a peer that needs nothing more from it, and may be gone. The heartbeats carry the end. */
@@ -211,6 +216,7 @@ export class Connection {
 
   /** Begins to close. The phase becomes `closed` when the peer has answered, or after a time. */
   close(nowMs: number): void {
+    if (this.phase === 'closing') return;
     this.phase = this.phase === 'open' ? 'closing' : 'closed';
     this.#silentMs = 0;
     if (this.phase === 'closing') this.#beat(nowMs);

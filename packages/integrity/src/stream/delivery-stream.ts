@@ -13,6 +13,7 @@ import {
 import { defaultDeadAfterMs } from '../ack-retry/options.js';
 import { Queue } from '../ack-retry/queue.js';
 import { Connection, type StreamStatus } from './connection.js';
+import { detectTls, isTlsAlert } from './tls.js';
 
 /** Options of a stream over any link. The two sides need not agree on them. */
 export interface StreamOptions {
@@ -49,15 +50,32 @@ const joinedBlocks = 1024;
 /** Names of the {@link StreamOptions}. */
 export const streamOptionNames = ['deadAfterMs', 'datagramBytesMax', 'allowHalfOpen'];
 
+/** Key of the internal option by which a server gives a stream the id that its handshake has used. */
+export const handshakeId = Symbol('handshakeId');
+
+/** Checks the values of the {@link StreamOptions}, and adds the defaults. */
+export function parseStreamOptions(options: StreamOptions): {
+  deadAfterMs: number;
+  datagramBytesMax: number;
+  allowHalfOpen: boolean;
+} {
+  return {
+    deadAfterMs: parseInteger(options.deadAfterMs ?? defaultDeadAfterMs, 'deadAfterMs', 3000),
+    datagramBytesMax: parseInteger(options.datagramBytesMax ?? 1200, 'datagramBytesMax', 1200, 65_000),
+    allowHalfOpen: parseChoice(options.allowHalfOpen ?? false, 'allowHalfOpen', [true, false]),
+  };
+}
+
 /**
  * A reliable byte stream between two sides, over a link that loses, duplicates, reorders and corrupts datagrams. For
- * UDP, use {@link udpStream}.
+ * UDP, use {@link udpStream} or {@link udpServer}.
  *
- * @remarks `finish` means that the peer's stream has received all bytes, and `end` that all bytes of the peer were
+ * @remarks The event `connect` means that the handshake has succeeded. It precedes all data.
+ *   `finish` means that the peer's stream has received all bytes, and `end` that all bytes of the peer were
  *   read. `disconnect` means that the link is no longer needed, although data may remain to be read. The stream closes
  *   when both directions have ended. An incomplete transfer fails with a `SynodError`:
  *   `PEER_DEAD` if the peer is silent, `PEER_CLOSED` if it was destroyed or restarted, and `PEER_FAULTY` if it violates
- *   the protocol. The data is neither encrypted nor authenticated.
+ *   the protocol. The data is neither encrypted nor authenticated, unless you pass the stream to `node:tls`.
  *
  * @example Over a link with a send method and a message event. The other side does the same, and reads.
  * ```ts
@@ -72,6 +90,10 @@ export const streamOptionNames = ['deadAfterMs', 'datagramBytesMax', 'allowHalfO
  * ```
  */
 export class DeliveryStream extends Duplex {
+  /** IP address of the peer, from `connect` on. Over a link other than UDP it is `undefined`, unless you set it. */
+  remoteAddress: string | undefined;
+  /** Port of the peer. It is set together with {@link remoteAddress}. */
+  remotePort: number | undefined;
   readonly #connection: Connection;
   readonly #send: (datagram: Uint8Array) => void;
   /** The write that the connection has not taken completely. */
@@ -85,6 +107,9 @@ export class DeliveryStream extends Duplex {
   #readBytes = 0;
   #wantsData = true;
   #isEndPushed = false;
+  /** State of the TLS socket that wraps this stream, if there is one. */
+  #tls: 'open' | 'destroyed' | undefined;
+  #isConnectEmitted = false;
   #isDisconnected = false;
   #isSending = false;
   #isTurnScheduled = false;
@@ -97,13 +122,16 @@ export class DeliveryStream extends Duplex {
     super({ autoDestroy: false, highWaterMark: 2 ** 16 });
     parseKnown(options, 'options', ['send', 'listen', ...streamOptionNames]);
     this.#send = parseFunction(options.send, 'send');
+    const { allowHalfOpen, ...settings } = parseStreamOptions(options);
     this.#connection = new Connection({
-      id: randomInt(1, 2 ** 48),
+      id: handshakeId in options ? Number(options[handshakeId]) : randomInt(1, 2 ** 48),
       listen: parseChoice(options.listen ?? false, 'listen', [true, false]),
-      deadAfterMs: parseInteger(options.deadAfterMs ?? defaultDeadAfterMs, 'deadAfterMs', 3000),
-      datagramBytesMax: parseInteger(options.datagramBytesMax ?? 1200, 'datagramBytesMax', 1200, 65_000),
+      ...settings,
     });
-    this.#isUsedForWriting = parseChoice(options.allowHalfOpen ?? false, 'allowHalfOpen', [true, false]);
+    this.#isUsedForWriting = allowHalfOpen;
+    detectTls(this, allowHalfOpen, () => {
+      this.#tls ??= 'open';
+    });
     this.once('pipe', () => {
       this.#isUsedForWriting = true;
     });
@@ -168,6 +196,8 @@ export class DeliveryStream extends Duplex {
     const only = parts.length === 1 ? parts[0] : undefined;
     this.#isUsedForWriting = true;
     this.#write = { bytes: only ?? Buffer.concat(parts), done };
+    const isTrailer = this.#tls !== undefined && isTlsAlert(this.#write.bytes);
+    this.#connection.trailerOffset = isTrailer ? this.#connection.sentBytes : undefined;
     this.#scheduleTurn();
   }
 
@@ -195,6 +225,15 @@ export class DeliveryStream extends Duplex {
   }
 
   /** @hidden */
+  override destroy(error?: Error): this {
+    if (this.#tls !== 'open' || error || this.destroyed) return super.destroy(error);
+    this.#tls = 'destroyed';
+    if (this.#connection.trailerOffset === undefined || this.writableFinished) return super.destroy();
+    // TLS does not wait until its closing alert is sent. Without that, the peer would see an incomplete transfer.
+    return this.end(() => this.destroy());
+  }
+
+  /** @hidden */
   override _destroy(error: Error | null, done: Callback): void {
     const reason =
       error ?? new SynodError({ code: 'CLOSED', message: 'the stream was destroyed', effect: 'unknown' });
@@ -203,7 +242,9 @@ export class DeliveryStream extends Duplex {
       const isCancelled =
         error === null && this.#isUsedForWriting && this.writableEnded && !this.#connection.hasSentAll;
       if (isCancelled) this.once('error', () => {});
-      done(isCancelled ? reason : error);
+      // A TLS socket would emit the error even after its own `close`.
+      if (this.#tls === 'destroyed') done();
+      else done(isCancelled ? reason : error);
       this.#write?.done(reason);
       this.#onFinished?.(reason);
     };
@@ -224,6 +265,7 @@ export class DeliveryStream extends Duplex {
 
   #turn(): void {
     this.#connection.tick(performance.now());
+    if (!this.destroyed) this.#emitConnect();
     if (!this.destroyed) this.#continueWriting();
     if (!this.destroyed) this.#continueReading();
     this.#sendOutgoing();
@@ -234,6 +276,12 @@ export class DeliveryStream extends Duplex {
     this.#isDisconnected = true;
     this.#onClosed?.();
     this.#onClosed = undefined;
+  }
+
+  #emitConnect(): void {
+    if (this.#isConnectEmitted || !this.#connection.hasPeer) return;
+    this.#isConnectEmitted = true;
+    this.emit('connect');
   }
 
   #continueWriting(): void {
@@ -282,14 +330,21 @@ export class DeliveryStream extends Duplex {
     // Without a reader, `end` would never be emitted.
     if (onlyWrites && this.writableFinished && this.#isEndPushed) this.read(0);
     if (this.errored !== null) this.destroy(this.errored);
-    else if (this.readableEnded && this.writableFinished) this.destroy();
+    else if (this.readableEnded && this.writableFinished) this.#complete();
     // Not `end`, because a source that is piped in must learn that it was cut off.
-    else if (isOver && this.#isUsedForWriting) this.destroy();
+    else if (isOver && this.#isUsedForWriting) this.#complete();
     else if (closeReason === undefined) return;
     else if (!hasSentAll && !this.#isEndOptional) this.destroy(closeReason);
     else if (!hasReceivedAll && !onlyWrites) this.destroy(closeReason);
     // A side that only writes has succeeded, whatever happens to its peer afterwards.
     else if (!hasReceivedAll && this.writableFinished) this.destroy();
+  }
+
+  #complete(): void {
+    // A TLS socket discards its unread data when this stream closes. It destroys this stream once that data is read.
+    if (this.#tls === 'open') this.#connection.close(performance.now());
+    else this.destroy();
+    this.#sendOutgoing();
   }
 
   #sendOutgoing(): void {

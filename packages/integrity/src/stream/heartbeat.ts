@@ -49,6 +49,19 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Bytes {
   return writer.take();
 }
 
+/** Returns the heartbeat of a side that has no stream. With the phase `closed`, it tells the other side so. */
+export function encodeStateless(phase: 'connecting' | 'closed', from: number, to: number, limit = 0): Bytes {
+  return encodeHeartbeat({
+    from,
+    to,
+    limit,
+    receivedBytes: 0,
+    phase,
+    hasSentAll: false,
+    hasReceivedAll: false,
+  });
+}
+
 /** Returns the heartbeat in a datagram; `undefined` if it contains none. */
 export function decodeHeartbeat(datagram: Uint8Array): Heartbeat | undefined {
   const frame = openFrame(datagram, 0, { frameBytesMax, salt });

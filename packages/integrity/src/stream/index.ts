@@ -25,3 +25,4 @@
 export type { StreamStatus } from './connection.js';
 export { DeliveryStream, type DeliveryStreamOptions, type StreamOptions } from './delivery-stream.js';
 export { type UdpStreamOptions, udpStream } from './udp.js';
+export { type UdpServer, udpServer } from './udp-server.js';

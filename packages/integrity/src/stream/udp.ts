@@ -1,7 +1,8 @@
 /** A stream over a socket of `node:dgram`. */
-import type { Socket } from 'node:dgram';
-import { parseFunctions, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
+import type { RemoteInfo, Socket } from 'node:dgram';
+import { parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import { DeliveryStream, type StreamOptions, streamOptionNames } from './delivery-stream.js';
+import { enlargeReceiveBuffer, parseSocket, succeeds } from './udp-socket.js';
 
 /** Options of {@link udpStream}. */
 export interface UdpStreamOptions extends StreamOptions {
@@ -11,11 +12,9 @@ export interface UdpStreamOptions extends StreamOptions {
   readonly host?: string | undefined;
 }
 
-/** Holds the datagrams that arrive while the process is busy. The operating system may grant less. */
-const receiveBufferBytes = 4 * 2 ** 20;
-
 /**
  * Returns a reliable stream to one peer over UDP. One side binds its socket and waits, and the other names that port.
+ * To accept many peers on one port, use {@link udpServer}.
  *
  * @param socket - The stream owns the socket: it closes the socket at its end, and fails with the socket's errors, such
  *   as `EADDRINUSE` or `ENOTFOUND`. A connected socket needs no `port`.
@@ -37,7 +36,7 @@ export function udpStream(socket: Socket, options: UdpStreamOptions = {}): Deliv
     'port',
     ...streamOptionNames,
   ]);
-  parseFunctions(socket, 'socket', ['send', 'on', 'close', 'remoteAddress']);
+  parseSocket(socket);
   if (host !== undefined) parseString(host, 'host');
   if (host !== undefined || port !== undefined) parseInteger(port, 'port', 1, 65_535);
   let isConnected = succeeds(() => socket.remoteAddress());
@@ -53,32 +52,30 @@ export function udpStream(socket: Socket, options: UdpStreamOptions = {}): Deliv
     stream.connect();
   });
   socket.on('message', (datagram, source) => {
-    // Nothing can be sent to port 0.
-    if (source.port === 0) return;
-    // Only the port is compared, because a host with several addresses may answer from any of them.
-    const mayBePeer = port === undefined || source.port === port;
-    // During the handshake, answers go to the source of the datagram. The source that completes it is the peer.
-    const named = peer;
-    if (stream.connecting && mayBePeer) peer = source;
-    stream.receive(datagram);
-    if (stream.connecting) peer = named;
+    if (stream.connecting) receiveHandshake(datagram, source);
+    else stream.receive(datagram);
   });
   // A failed receive reports an ICMP message, which only means that a datagram was lost.
   socket.on('error', (error: NodeJS.ErrnoException) => error.syscall === 'recvmsg' || stream.destroy(error));
   const destroy = () => stream.destroy();
   socket.on('close', destroy);
   stream.on('disconnect', () => succeeds(() => socket.off('close', destroy).close()));
-  const enlargeBuffer = () => succeeds(() => socket.setRecvBufferSize(receiveBufferBytes));
-  if (!enlargeBuffer()) socket.once('listening', enlargeBuffer);
+  enlargeReceiveBuffer(socket);
   return stream;
-}
 
-/** A socket reveals whether it is bound, connected or closed only by throwing. */
-function succeeds(call: () => unknown): boolean {
-  try {
-    call();
-    return true;
-  } catch {
-    return false;
+  /** Answers go to the source of the datagram. The source that completes the handshake is the peer. */
+  function receiveHandshake(datagram: Uint8Array, source: RemoteInfo): void {
+    // Nothing can be sent to port 0.
+    if (source.port === 0) return;
+    const named = peer;
+    // Only the port is compared, because a host with several addresses may answer from any of them.
+    if (port === undefined || source.port === port) peer = source;
+    stream.receive(datagram);
+    if (stream.connecting) {
+      peer = named;
+    } else {
+      stream.remoteAddress = source.address;
+      stream.remotePort = source.port;
+    }
   }
 }

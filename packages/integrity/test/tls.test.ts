@@ -1,0 +1,81 @@
+/** Streams under `node:tls`. They run in real time, because its sockets use timers that cannot be replaced. */
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { finished, pipeline } from 'node:stream/promises';
+import { connect, createServer, type TLSSocket } from 'node:tls';
+import { describe, expect, it } from 'vitest';
+import type { StreamOptions } from '../src/stream/index.js';
+import { Link } from './stream-link.js';
+
+const psk = randomBytes(32);
+const file = 'data '.repeat(20_000);
+
+describe.each([
+  { maxVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' },
+  { maxVersion: 'TLSv1.2', ciphers: 'PSK-AES128-GCM-SHA256' },
+] as const)('under $maxVersion, both streams close', (version) => {
+  async function open(options?: StreamOptions) {
+    const link = new Link();
+    link.delayMs = 1;
+    link.server = link.streamTo('client', options);
+    const listener = createServer({ pskCallback: () => psk, ...version });
+    listener.emit('connection', link.server);
+    const client = connect({
+      socket: link.client,
+      pskCallback: () => ({ psk, identity: 'client' }),
+      checkServerIdentity: () => undefined,
+      ...version,
+    });
+    const [[server]] = await Promise.all([once(listener, 'secureConnection'), once(client, 'secureConnect')]);
+    const errors: unknown[] = [];
+    for (const side of [client, server]) side.on('error', ({ code }: { code: string }) => errors.push(code));
+    const closes = [client, server, link.client, link.server].map(
+      (each) => new Promise((resolve) => each.once('close', resolve)),
+    );
+    return {
+      link,
+      client,
+      server: server as TLSSocket,
+      errorsAtClose: Promise.all(closes).then(() => errors),
+    };
+  }
+
+  it('after an upload', async () => {
+    const { client, server, errorsAtClose } = await open();
+    await Promise.all([pipeline([file], client), finished(server.resume())]);
+    expect(await errorsAtClose).toEqual([]);
+  });
+
+  it('after a reader has destroyed its socket at the end, as `for await` does', async () => {
+    const { client, server, errorsAtClose } = await open();
+    client.end(file);
+    expect(await text(server)).toBe(file);
+    expect(await errorsAtClose).toEqual([]);
+  });
+
+  it('only after a late answer was read', async () => {
+    const { link, client, server, errorsAtClose } = await open({ allowHalfOpen: true });
+    client.end('question');
+    await Promise.all([once(server.resume(), 'end'), once(client, 'finish')]);
+    server.end('answer');
+    await Promise.all([once(link.client, 'disconnect'), once(link.server, 'disconnect')]);
+    expect(await text(client)).toBe('answer');
+    expect(await errorsAtClose).toEqual([]);
+  });
+
+  it('after a server has answered and closed, as with HTTP', async () => {
+    const { link, client, server, errorsAtClose } = await open();
+    server.end('answer', () => server.destroy());
+    await once(link.client, 'disconnect');
+    await finished(client.resume());
+    expect(await errorsAtClose).toEqual([]);
+  });
+
+  it('with an error for the reader if the writer gives up', async () => {
+    const { client, server, errorsAtClose } = await open();
+    client.write(file, () => client.destroy());
+    await expect(text(server)).rejects.toMatchObject({ code: 'PEER_CLOSED' });
+    expect(await errorsAtClose).toContain('PEER_CLOSED');
+  });
+});
