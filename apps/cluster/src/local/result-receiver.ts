@@ -1,6 +1,6 @@
 /**
  * Receives the results of one worker over UDP. Injected faults drop and corrupt packets between the socket and the
- * protocol, which is not told of them.
+ * protocol, which is not told of them. That is why it does not use `udpServer`, which reads the socket itself.
  */
 
 import { randomInt } from 'node:crypto';
@@ -20,6 +20,8 @@ export class ResultReceiver {
   readonly #socket = createSocket('udp4').unref();
   /** By the port of the sender. A restarted worker has another port. */
   readonly #streams = new Map<number, DeliveryStream>();
+  /** Takes the packets from all other ports, so that a late packet does not leave a stream behind. */
+  #listener = this.#createListener();
   /** Number of delivered results by the epoch of their stream. */
   readonly #delivered = new Map<number, number>();
   readonly #counts = {
@@ -62,13 +64,15 @@ export class ResultReceiver {
   /** Closes the port. */
   close(): void {
     this.#socket.close();
-    for (const stream of this.#streams.values()) stream.destroy();
+    for (const stream of [this.#listener, ...this.#streams.values()]) stream.destroy();
   }
 
   #receive(bytes: Uint8Array, port: number): PacketOutcome {
-    const stream = this.#streams.get(port) ?? this.#accept(port);
+    const stream = this.#streams.get(port) ?? this.#listener;
+    stream.remotePort = port;
     const before = stream.status();
     stream.receive(bytes);
+    if (!this.#listener.connecting) this.#accept(port);
     const after = stream.status();
     if (after.damaged > before.damaged) {
       this.#counts.caught++;
@@ -79,11 +83,17 @@ export class ResultReceiver {
     return 'duplicate';
   }
 
-  #accept(port: number): DeliveryStream {
+  #createListener(): DeliveryStream {
     const send = (datagram: Uint8Array) => {
-      if (!this.#drops()) this.#socket.send(datagram, port, '127.0.0.1');
+      if (!this.#drops()) this.#socket.send(datagram, stream.remotePort, '127.0.0.1');
     };
-    const stream = new DeliveryStream({ send, listen: true });
+    const stream: DeliveryStream = new DeliveryStream({ send, listen: true });
+    return stream;
+  }
+
+  #accept(port: number): void {
+    const stream = this.#listener;
+    this.#listener = this.#createListener();
     this.#streams.set(port, stream);
     stream.on('close', () => this.#streams.delete(port));
     let next = 0;
@@ -95,7 +105,6 @@ export class ResultReceiver {
       this.#counts.delivered++;
       this.#delivered.set(stream.status().receiver.senderEpoch, next);
     });
-    return stream;
   }
 
   #drops(): boolean {
