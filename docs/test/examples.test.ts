@@ -19,6 +19,10 @@ it('the example of a stream delivers all lines despite 20 % loss', async () => {
   expect(output).toBe('intact: true\nsome were sent again: true\n');
 });
 
+it('the example of TLS over UDP delivers its message, and ends', async () => {
+  expect(await runExample('delivery-tls.js')).toBe('a secret message\n');
+});
+
 it('the example over WebSocket survives three broken connections', async () => {
   const output = await runExample('delivery-websocket.js');
   expect(output).toMatch(/^300 messages over [4-9] connections, each once and in order: true\n$/);

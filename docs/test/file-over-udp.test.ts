@@ -1,8 +1,8 @@
-/** Runs the guide's two programs that copy a file over UDP, as separate processes with a faulty relay between them. */
+/** Runs the guide's programs that copy files over UDP, as separate processes with a faulty relay between them. */
 import { randomBytes, randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
@@ -46,6 +46,22 @@ it('a file arrives intact with 5 % loss and 1 % corruption, and both programs en
   await Promise.all([sender.result(), receiver.result()]);
   expect(content.equals(await readFile(copy))).toBe(true);
 }, 300_000);
+
+it('the server stores the files of several senders', async () => {
+  const directory = await temporaryDirectory('udp');
+  const uploads = join(directory, 'uploads');
+  const port = await reservePorts();
+  const names = ['a', 'b', 'c'];
+  for (const name of names) await writeFile(join(directory, name), name);
+  start('receive-files.js', uploads, '127.0.0.1', port);
+  await Promise.all(
+    names.map((name) => start('send-file.js', join(directory, name), '127.0.0.1', port).result()),
+  );
+  const stored = async () => (await readdir(uploads)).filter((name) => !name.endsWith('.part'));
+  await expect.poll(stored, { timeout: 30_000 }).toHaveLength(names.length);
+  const files = await Promise.all((await stored()).map((name) => readFile(join(uploads, name), 'utf8')));
+  expect(files.sort()).toEqual(names);
+});
 
 it('the sender fails when the receiver is killed and started again', async () => {
   let blocks = 0;
