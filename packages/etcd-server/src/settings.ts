@@ -16,18 +16,19 @@ interface SizeLimits {
 export const quotaBytesDefault = 2 * 2 ** 30;
 
 /**
- * Returns the quota for a store in the memory of this process. The log can grow to half the size of the store, and a
- * node that restores a snapshot holds the store twice.
+ * Returns the quota for a store in the memory of this process. Under writes at full speed, a node needs about 300 MiB
+ * plus 2.5 times the size of the store, so a small limit leaves a smaller share.
  *
  * @param given - The setting `quotaBytes`. 0 stands for the default, and `Number.MAX_SAFE_INTEGER` for none.
  * @param warn - Called if a store of that size cannot fit.
  */
 export function fitQuota(given: number, warn: (message: string) => void): number {
   const limit = memoryLimit();
-  const fitting = Math.floor(limit / 4);
-  if (given > limit / 2 && given < Number.MAX_SAFE_INTEGER)
+  const share = limit < 2 ** 30 ? 1 / 8 : 1 / 4;
+  const fitting = Math.floor(share * limit);
+  if (given > 2 * fitting && given < Number.MAX_SAFE_INTEGER)
     warn(
-      `the quota is ${given} bytes, but a store of that size does not fit into the memory limit of ${limit} bytes: lower the quota to ${fitting}, or raise the limit to four times the quota`,
+      `the quota is ${given} bytes, but a store of that size does not fit into the memory limit of ${limit} bytes: lower the quota to ${fitting}, or raise the limit to four times the quota and at least 1 GiB`,
     );
   return given || Math.min(quotaBytesDefault, fitting);
 }
