@@ -1,7 +1,14 @@
 /** What `status()` says about the traffic of each server. */
 import { describe, expect, it } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';
-import { Balancer, type BalancerOptions, EndpointHealth, type Outcome, Random } from '../src/index.js';
+import {
+  Balancer,
+  type BalancerOptions,
+  type Endpoint,
+  EndpointHealth,
+  type Outcome,
+  Random,
+} from '../src/index.js';
 import { strategies } from './every-strategy.js';
 
 const endpoints = [{ id: 'a' }, { id: 'b' }, { id: 'c' }];
@@ -122,7 +129,7 @@ it.each([
 });
 
 it('a heavy server that fails keeps 1/64 of the weight of the others, however long they have worked', () => {
-  const balancer = new Balancer({ endpoints: [{ id: 'a', weight: 8 }, { id: 'b' }] });
+  const balancer = new Balancer<Endpoint>({ endpoints: [{ id: 'a', weight: 8 }, { id: 'b' }] });
   for (let sent = 0; sent < 30; sent++) {
     balancer.done(picked(balancer, 0, ['a']), { result: 'success', nowMs: 0 });
     balancer.done(picked(balancer, 0, ['b']), { result: 'error', nowMs: 0 });

@@ -95,8 +95,8 @@ export class WorkerTraffic {
   /** Returns the balancer's reason for a worker's traffic. After a restart, that is the reason of its newest address. */
   reasonOf(id: string): string | undefined {
     const origins = this.#addresses.filter((each) => each.id === id).map(({ url }) => new URL(url).origin);
-    return this.#fetch.balancer.status().findLast(({ endpoint }) => origins.includes(endpoint.origin))
-      ?.reason;
+    const servers = this.#fetch.balancer.status().filter(({ endpoint }) => origins.includes(endpoint.origin));
+    return servers.at(-1)?.reason;
   }
 
   /** Sends no more requests. */
