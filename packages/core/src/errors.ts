@@ -91,6 +91,8 @@ export function withUnknownEffect(thrown: unknown): unknown {
  *
  * @example
  * ```ts
+ * declare const isPaused: boolean;
+ *
  * if (isPaused) throw new CallRefusedError({ code: 'PAUSED', message: 'orders are paused', retryable: true });
  * ```
  */

@@ -53,7 +53,7 @@ interface Client {
  *
  * const server = udpServer(createSocket('udp4').bind(9002, '127.0.0.1'), (stream) => stream.pipe(stream));
  * const client = udpStream(createSocket('udp4'), { host: '127.0.0.1', port: 9002 });
- * console.log(await text(client.end('hello'))); // hello
+ * console.log(await text(client.end('hello'))); // prints: hello
  * await server.close();
  * ```
  */
