@@ -31,6 +31,8 @@ export async function takeScreenshots(folder: string): Promise<void> {
     await page.getByText('3 of 3 nodes up').waitFor();
     await page.getByLabel('steady traffic').check();
     await disturbWorkers(page);
+    // A busy machine causes findings of its own.
+    await page.locator('[data-verdict="healthy"]').waitFor();
     await page.evaluate(() => (document.activeElement as HTMLElement | null)?.blur());
     await page.evaluate(() => scrollTo(0, 0));
     fs.mkdirSync(folder, { recursive: true });
