@@ -92,7 +92,7 @@ export function repeating(once: () => unknown): Repeat {
  *
  * @param resolveDir - Directory from which the module is resolved. Default: that of this program.
  */
-export async function bundle(
+async function bundle(
   module: string,
   names: string,
   resolveDir = fileURLToPath(new URL('.', import.meta.url)),
