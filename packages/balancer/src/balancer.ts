@@ -147,9 +147,12 @@ export class Balancer<E extends Endpoint = Endpoint> {
     checkPick(pick);
     parseChoice(result, 'the result of an answer', resultsOfAnswers);
     if (!pick.answer(this)) return false;
-    if (!this.#table.rows[pick.slot]?.isListed) return true;
+    const row = this.#table.rows[pick.slot];
+    if (!row?.isListed) return true;
     this.#health?.answered?.(pick.slot);
-    if (result === 'success') this.#strategy.answered?.(pick.slot);
+    if (result !== 'success') return true;
+    row.statistics.errorsInARow = 0;
+    this.#strategy.answered?.(pick.slot);
     return true;
   }
 

@@ -43,7 +43,7 @@ const errorsInARowMin = 5;
 /** Results and latency of the requests of one endpoint. */
 export class RequestStatistics {
   readonly requests = { success: 0, error: 0, failure: 0, cancelled: 0 };
-  /** Errors and failures since the latest success. */
+  /** Errors and failures since the latest success, or the beginning of one. */
   errorsInARow = 0;
   #samples = 0;
   #meanMs = 0;

@@ -16,6 +16,8 @@ interface Situation {
   readonly servers?: number;
   /** Whether all servers have the fault, instead of the first. */
   readonly hitsAll?: boolean;
+  /** With `hitsAll`, the others are repaired this many seconds before the first. */
+  readonly lagSeconds?: number;
   /** Streams that each server holds from the start. */
   readonly streams?: number;
 }
@@ -40,6 +42,7 @@ const grid: readonly (readonly [string, Situation, secondsMax: number])[] = [
   ['slowness, with open streams', { fault: isSlow, seconds: 10, streams: 2 }, 20],
   ['all were down', { fault: refuses, seconds: 30, hitsAll: true }, 2],
   ['all hung', { fault: hangs, seconds: 30, hitsAll: true }, 2],
+  ['all hung, and it is the last', { fault: hangs, seconds: 42, hitsAll: true, lagSeconds: 2 }, 6],
   ['all answered 500', { fault: answers500, seconds: 30, hitsAll: true }, 3],
 ];
 
@@ -94,7 +97,7 @@ function shareOf(server: number, picks: readonly number[]): number {
 
 /** Sends requests at random times, without retries. Returns the servers that were picked in each second since the fault began. */
 function simulate(situation: Situation, strategy: Strategy, rate: number, secondsAfter: number): number[][] {
-  const { fault, seconds, servers = 3, hitsAll, streams = 0 } = situation;
+  const { fault, seconds, servers = 3, hitsAll, lagSeconds = 0, streams = 0 } = situation;
   const random = new Random(2);
   const ids = Array.from({ length: servers }, (_, at) => `${at}`);
   const balancer = new Balancer({ endpoints: ids.map((id) => ({ id })), strategy });
@@ -115,7 +118,8 @@ function simulate(situation: Situation, strategy: Strategy, rate: number, second
     const second = Math.floor((nowMs - faultAtMs) / 1000);
     const server = Number(pick.endpoint.id);
     picks[second]?.push(server);
-    const isFaulty = second >= 0 && second < seconds && (hitsAll || server === 0);
+    const repairSecond = server === 0 ? seconds : seconds - lagSeconds;
+    const isFaulty = second >= 0 && second < repairSecond && (hitsAll || server === 0);
     const [result, latencyMs]: Answer = isFaulty ? fault : ['success', usualMs * (0.5 + random.float())];
     const outcome = { result, nowMs: nowMs + latencyMs };
     ends.put(outcome.nowMs, () => balancer.done(pick, outcome));

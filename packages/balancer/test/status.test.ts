@@ -136,3 +136,18 @@ it('a heavy server that fails keeps 1/64 of the weight of the others, however lo
   }
   expect(balancer.status().map(({ effectiveWeight }) => effectiveWeight)).toEqual([1 / 64, 1]);
 });
+
+it('a stream that begins well ends a series of errors', () => {
+  const balancer = new Balancer({ endpoints: [{ id: 'a' }] });
+  for (let sent = 0; sent < 5; sent++) balancer.done(picked(balancer), { result: 'error', nowMs: 0 });
+  balancer.answered(picked(balancer), 'error');
+  expect(balancer.status()[0]?.reason).toContain('Its last 5 requests failed.');
+  balancer.answered(picked(balancer));
+  expect(balancer.status()[0]?.reason).not.toContain('failed');
+});
+
+it('does not compare the only server with others', () => {
+  expect(statusAfter({ result: 'error' }, { endpoints: [{ id: 'a' }] })).toMatchObject([
+    { effectiveWeight: 1, reason: 'Has its full weight. Its last 600 requests failed.' },
+  ]);
+});

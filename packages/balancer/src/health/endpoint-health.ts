@@ -291,6 +291,9 @@ export class EndpointHealth implements Health {
     const isFirst = [...this.#fit].every(({ isOnTrial }) => isOnTrial);
     for (const each of isFirst ? [...this.#ejected] : [record])
       if (each.ejectedAtMs !== undefined) this.#readmit(each);
+    if (!isFirst) return;
+    // Otherwise an endpoint that returns a moment later would be ejected for as long as the outage has lasted, or longer.
+    for (const each of this.#fit) if (each !== record) each.ejectionMs = 0;
   }
 
   #failed(record: EndpointRecord, isCostly: boolean): void {

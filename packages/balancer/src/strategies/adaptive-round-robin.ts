@@ -137,6 +137,9 @@ export class AdaptiveRoundRobin implements Strategy {
 
   /** {@inheritDoc Strategy.explain} */
   explain(): ReadonlyMap<Slot, Explanation> {
+    // An endpoint without competitors gets all requests, whatever its scores.
+    const usable = this.#view?.slots.filter((slot) => this.#view?.weight(slot) !== 0);
+    if (usable?.length === 1) return new Map();
     return explainEach(this.#view, (view, slot) => {
       const entry = this.#bySlot[slot];
       return entry && explainEntry(view, entry);
