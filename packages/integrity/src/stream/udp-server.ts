@@ -62,9 +62,9 @@ export function udpServer(
   onStream: (stream: DeliveryStream) => unknown,
   options: StreamOptions = {},
 ): UdpServer {
+  parseKnown(options, 'options', streamOptionNames);
   parseSocket(socket);
   parseFunction(onStream, 'onStream');
-  parseKnown(options, 'options', streamOptionNames);
   return new Server(socket, onStream, options);
 }
 
