@@ -19,7 +19,7 @@ async function busyLeader() {
       id: 'n1',
       leader: 'n1',
       platform: { clock: { now: () => nowMs }, random: { uint32: () => 1 } },
-      peers: { handle: () => () => undefined },
+      peers: { handleOwn: () => () => undefined },
       isLeader: true,
       read: (query: () => unknown) => new Promise((resolve) => reads.push(() => resolve(query()))),
     },
