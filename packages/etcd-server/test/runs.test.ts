@@ -269,6 +269,17 @@ it('a run whose lease has expired is shown as lost, although no process has reco
   await expectShown([], 1);
 });
 
+it('the warning of a run in another process says that this process may have died', async () => {
+  const link: Link = {};
+  await startRun(untilAborted, { processName: 'web1', ttlMs: 60_000 }, open(link));
+  link.isCut = true;
+  const other = await open().schedule('job', '@yearly', note);
+  await other.trigger();
+  await pass(11);
+  expect(warnings).toContainEqual(expect.stringMatching(/holds up later ones.*If web1 has died.*ttlMs/));
+  link.isCut = false;
+});
+
 it('a run that holds up a triggered one causes a warning', async () => {
   const { schedule } = await startRun(untilAborted);
   await schedule.trigger();

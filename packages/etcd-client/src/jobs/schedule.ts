@@ -238,9 +238,14 @@ export class Scheduler implements Schedule {
     if (run === undefined) return;
     const { connection, subject } = this.#job;
     this.#reported.runId = run.id;
+    // Until its lease expires, the run of a dead process looks like one that continues.
+    const situation =
+      this.#job.runs.size > 0
+        ? `it has not ended in ${run.process}. If it hangs`
+        : `no end is recorded. If ${run.process} has died, they start when the run's lease (ttlMs) expires. If that process is alive and the run hangs`;
     connection.settings.warn(
       `the run of ${subject} for ${timeOf(run.scheduledAt)} holds up later ones`,
-      `it has not ended in ${run.process}. If it hangs, set runTimeoutMs. If runs may overlap, set overlap to "allowAll"`,
+      `${situation}, set runTimeoutMs. If runs may overlap, set overlap to "allowAll"`,
     );
   }
 
