@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { describeCluster, type InternalNodeOptions, openInternalNode } from '../internal.js';
+import { closePlatform, describeCluster, type InternalNodeOptions, openInternalNode } from '../internal.js';
 import { openSystemPlatform, type SystemPlatformOptions } from '../system.js';
 
 const root = await temporaryDirectory('node');
@@ -41,6 +41,19 @@ it.each<Partial<SystemPlatformOptions>>([
   await expect(platformOf('n1', exposed)).rejects.toMatchObject({ code: 'UNPROTECTED' });
   for (const option of [{ token }, { insecureAllowAnyPeer: true }])
     await (await platformOf('n1', { ...exposed, ...option })).storage.close();
+});
+
+it('dials an absent peer often enough to meet one that lives for 200 ms', async () => {
+  const platform = await platformOf('n1', {});
+  onTestFinished(() => closePlatform(platform));
+  const delaysMs: number[] = [];
+  platform.onEvent?.((event) => {
+    if (event.type === 'retrying') delaysMs.push(event.delayMs);
+  });
+  platform.transport.updatePeers({ n2: `ws://127.0.0.1:${await reservePorts()}` });
+  await platform.transport.start();
+  await expect.poll(() => delaysMs.length, { timeout: 20_000 }).toBeGreaterThan(9);
+  expect(Math.max(...delaysMs)).toBeLessThanOrEqual(200);
 });
 
 it('neither describes the cluster to a node without the token nor adds it', async () => {

@@ -120,9 +120,9 @@ export class UnusableDirectoryError extends SynodError {
 
 /**
  * Maximum time between attempts to connect to a peer, in milliseconds. A restarted peer may have to wait this long
- * until the leader reconnects to it.
+ * until the leader reconnects to it. If it crashes earlier, the diagnosis does not learn of that start.
  */
-const reconnectMsMax = 500;
+const reconnectMsMax = 200;
 /** Name of a cluster whose options have none. */
 export const defaultCluster = 'synod';
 /** Three intervals of the probes. */
