@@ -9,11 +9,15 @@ import type { NodeCounters, NodeStatus } from './status/node-status.js';
 
 /** Options of {@link ClusterNode.close}. */
 export interface CloseOptions {
-  /** Time limit in milliseconds. Default 15 000: closing takes at most four seconds, unless the disk hangs. */
+  /** Time limit in milliseconds. Default 15 000: closing takes at most four seconds, unless a write or the disk hangs. */
   readonly timeoutMs?: number | undefined;
   /** Ends the wait. */
   readonly signal?: AbortSignal | undefined;
-  /** Completes the requests in flight. Called after the leadership was transferred; it must limit its own time. */
+  /**
+   * Completes the requests in flight. Called after the leadership was transferred; it must limit its own time. Default: waits
+   * for the open calls of `submit`, `propose` and `retry`, until a third of the limit is left, but at most 5 seconds of it.
+   * New calls are then completed, or refused with `CLOSED` and no effect.
+   */
   readonly drain?: (() => Promise<void>) | undefined;
 }
 

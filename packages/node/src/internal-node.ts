@@ -26,6 +26,7 @@ import {
 import { BatchWindow } from './calls/batch-window.js';
 import { type CallOptions, checkCall, parseCallOptions } from './calls/call-table.js';
 import { limitCall, limitWait } from './calls/limit-wait.js';
+import { OpenWrites } from './calls/open-writes.js';
 import type { PeerCalls } from './calls/peer-calls.js';
 import type { Applied, ChangeOptions, SubmitOptions } from './calls/proposals.js';
 import type { BoundedAnswer, BoundedReadOptions, ReadOptions } from './calls/reads.js';
@@ -53,6 +54,8 @@ const drainMs = 500;
 const waitingCheckMs = 500;
 /** Default time limit of `close` and `stop`, in milliseconds. */
 export const closingMsDefault = 15_000;
+/** The part of the limit of `close` that is kept for the last snapshot and for closing the files. */
+const closingReserve = { share: 1 / 3, mostMs: 5000 };
 /** Ticks after its time limit in which an attempt can still report its own error, which knows the effect. */
 const graceTicks = 3;
 const methods = { submit: 'submit', submitFreeing: 'submitFreeing' } as const;
@@ -86,6 +89,7 @@ export class InternalNode<Result> implements ClusterNode<Result> {
   readonly #options: InternalNodeOptions<Result>;
   readonly #addresses: AddressBook;
   readonly #retries: Retries;
+  readonly #openWrites: OpenWrites;
   readonly #writes: BatchWindow;
   readonly #reads: BatchWindow;
   readonly #elections: EarlyElections;
@@ -126,6 +130,7 @@ export class InternalNode<Result> implements ClusterNode<Result> {
     this.#addresses = addresses;
     this.#problems = problems;
     this.#retries = new Retries(platform, this.ended);
+    this.#openWrites = new OpenWrites(id);
     this.#writes = new BatchWindow(platform);
     this.#reads = new BatchWindow(platform);
     const defer = platform.defer.bind(platform);
@@ -231,15 +236,15 @@ export class InternalNode<Result> implements ClusterNode<Result> {
       return Promise.reject(error);
     }
     const { timeoutMs = this.requestTimeoutMs, signal, freesSpace } = options;
-    const outcome = this.#inWindow(command, (bytes) =>
-      this.#deliver(bytes, { timeoutMs, signal, freesSpace }),
+    const outcome = this.#openWrites.run(() =>
+      this.#inWindow(command, (bytes) => this.#deliver(bytes, { timeoutMs, signal, freesSpace })),
     );
     this.#onSubmit?.(outcome);
     return outcome;
   }
 
   propose(command: Uint8Array, options: SubmitOptions = {}): Promise<Applied<Result>> {
-    return this.#parts.calls.propose(command, options);
+    return this.#openWrites.run(() => this.#parts.calls.propose(command, options));
   }
 
   barrier(options: CallOptions = {}): Promise<void> {
@@ -269,11 +274,8 @@ export class InternalNode<Result> implements ClusterNode<Result> {
       effect: 'unknown',
       advice: 'its last attempt may still take effect',
     } as const;
-    return await limitWait(
-      this.platform.clock,
-      this.repeat(parseFunction(attempt, 'attempt'), options),
-      limit,
-      error,
+    return await this.#openWrites.runRetry(() =>
+      limitWait(this.platform.clock, this.repeat(parseFunction(attempt, 'attempt'), options), limit, error),
     );
   }
 
@@ -443,8 +445,13 @@ export class InternalNode<Result> implements ClusterNode<Result> {
 
   async close(options: CloseOptions = {}): Promise<void> {
     const { drain, ...limit } = parseKnown(options, 'options', ['drain', 'timeoutMs', 'signal']);
-    parseCallOptions(limit);
-    this.#closed ??= this.#drain(drain).finally(() => this.#stop(this.ended.aborted ? 0 : drainMs));
+    const { timeoutMs = closingMsDefault } = parseCallOptions(limit);
+    const { clock } = this.platform;
+    const endMs = clock.now() + drainingMsOf(timeoutMs);
+    const finishWrites = () => this.#openWrites.drain(clock, endMs, this.ended);
+    this.#closed ??= this.#drain(drain ?? finishWrites).finally(() =>
+      this.#stop(this.ended.aborted ? 0 : drainMs),
+    );
     await this.#awaitClosed(this.#closed, limit).finally(() => void this.#stop(0).catch(() => undefined));
   }
 
@@ -463,7 +470,7 @@ export class InternalNode<Result> implements ClusterNode<Result> {
     );
   }
 
-  async #drain(drain: CloseOptions['drain']): Promise<void> {
+  async #drain(drain: () => Promise<void>): Promise<void> {
     if (this.ended.aborted) return;
     const { lifecycle, driver, calls } = this.#parts;
     const leaving = {
@@ -476,7 +483,7 @@ export class InternalNode<Result> implements ClusterNode<Result> {
     lifecycle.state = 'stopping';
     await handOver(leaving, transferMs);
     try {
-      await drain?.();
+      await drain();
     } catch (error) {
       throw withUnknownEffect(error);
     }
@@ -578,6 +585,11 @@ export class InternalNode<Result> implements ClusterNode<Result> {
  */
 export function internalsOf<Result>(node: ClusterNode<Result>): InternalNode<Result> {
   return parseFunctions(node, 'node', ['read']) as InternalNode<Result>;
+}
+
+/** Returns how many milliseconds of the limit of `close` the writes in flight may take. */
+export function drainingMsOf(timeoutMs: number): number {
+  return timeoutMs - Math.min(closingReserve.share * timeoutMs, closingReserve.mostMs);
 }
 
 function writeIndex(index: LogIndex): Uint8Array {

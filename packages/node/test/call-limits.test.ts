@@ -135,6 +135,34 @@ describe.each(engineNames)('%s', (engine) => {
     await expect(world.ended(closing)).rejects.toMatchObject({ code: 'ABORTED', effect: 'unknown' });
   });
 
+  it.each<[string, Call]>([
+    ['propose', (node) => node.propose(command)],
+    ['submit', (node) => node.submit(command)],
+    ['retry', (node) => node.retry(() => node.barrier().then(() => node.submit(command)))],
+  ])('lets %s finish during close, and refuses the next call without an effect', async (_, write) => {
+    const world = new Nodes(engine);
+    const { node } = await world.start('n1', { founders: ['n1'] });
+    await world.ended(node.ready());
+    const first = write(node, {});
+    const next = first.then(() => write(node, {}));
+    expect(await world.ended(Promise.allSettled([first, next, node.close()]))).toMatchObject([
+      { status: 'fulfilled' },
+      { reason: { code: 'CLOSED', effect: 'none' } },
+      { status: 'fulfilled' },
+    ]);
+  });
+
+  it('closes within its limit although a write cannot finish', async () => {
+    const { world, nodes, muteAll } = await cluster();
+    const node = nodes.find(({ isLeader }) => !isLeader) ?? expect.unreachable();
+    muteAll();
+    const ends = Promise.allSettled([node.submit(command), node.close({ timeoutMs: 300 })]);
+    expect(await world.ended(ends)).toMatchObject([
+      { reason: { effect: 'unknown' } },
+      { status: 'fulfilled' },
+    ]);
+  });
+
   it('gives up closing on a disk that hangs, and closes when it answers', async () => {
     const world = new Nodes(engine);
     const disk = deferred();

@@ -15,6 +15,7 @@ import {
 import {
   closePlatform,
   closingMsDefault,
+  drainingMsOf,
   type InternalNode,
   type InternalNodeOptions,
   limitCall,
@@ -42,9 +43,6 @@ export interface NodeParts<State, Commands> extends Pick<LeaderParts, 'timeOfDay
   readonly monitoring?: MonitoringOptions | undefined;
   readonly node: Omit<InternalNodeOptions<unknown>, 'machine' | 'evaluate'>;
 }
-
-/** The part of the limit of `close` that is kept for the last snapshot and for closing the files. */
-const closingReserve = { share: 1 / 3, mostMs: 5000 };
 
 /** Implements {@link Node}. */
 export class MachineNode<State, Commands> implements Node<State, Commands> {
@@ -198,8 +196,7 @@ export class MachineNode<State, Commands> implements Node<State, Commands> {
   async close(options?: Limits): Promise<void> {
     const { timeoutMs = closingMsDefault, signal } = parseCloseOptions(options);
     const node = this.#opened();
-    const reserveMs = Math.min(closingReserve.share * timeoutMs, closingReserve.mostMs);
-    const callsEndMs = node.platform.clock.now() + timeoutMs - reserveMs;
+    const callsEndMs = node.platform.clock.now() + drainingMsOf(timeoutMs);
     // Before the leadership is transferred, so that the tasks are told before their successors start.
     this.#closing.abort();
     this.#tasks?.stopTicks();

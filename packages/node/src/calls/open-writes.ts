@@ -1,0 +1,50 @@
+/** Counts the application's writes in flight, so that a closing node can let them finish. */
+import type { Clock, NodeId } from '@synod/core';
+import { ClosedError } from '../contracts/errors.js';
+import { sleep } from '../tasks/sleep.js';
+
+/** Interval at which a closing node checks whether they have finished, in milliseconds. */
+const pollMs = 5;
+
+/** The open calls of `submit`, `propose` and `retry` on one node. */
+export class OpenWrites {
+  readonly #id: NodeId;
+  #writes = 0;
+  #retries = 0;
+  #refusal: ClosedError | undefined;
+
+  constructor(id: NodeId) {
+    this.#id = id;
+  }
+
+  /** Runs one write. It is not refused while a retry is open, because it may be an attempt of that. */
+  run<Value>(write: () => Promise<Value>): Promise<Value> {
+    if (this.#refusal !== undefined && this.#retries === 0) return Promise.reject(this.#refusal);
+    const outcome = write();
+    this.#writes++;
+    outcome.then(this.#onSettled, this.#onSettled);
+    return outcome;
+  }
+
+  /** Runs a call that makes several attempts. */
+  async runRetry<Value>(retry: () => Promise<Value>): Promise<Value> {
+    if (this.#refusal !== undefined) throw this.#refusal;
+    this.#retries++;
+    try {
+      return await retry();
+    } finally {
+      this.#retries--;
+    }
+  }
+
+  /** Refuses new calls, and waits for the open ones, until the clock reaches `endMs` or the node has ended. */
+  async drain(clock: Clock, endMs: number, ended: AbortSignal): Promise<void> {
+    this.#refusal = new ClosedError(`node ${this.#id}`);
+    while (this.#writes + this.#retries > 0 && clock.now() < endMs && !ended.aborted)
+      await sleep(clock, pollMs, ended);
+  }
+
+  readonly #onSettled = (): void => {
+    this.#writes--;
+  };
+}
