@@ -15,7 +15,7 @@ describe.each([
   { maxVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' },
   { maxVersion: 'TLSv1.2', ciphers: 'PSK-AES128-GCM-SHA256' },
 ] as const)('under $maxVersion, both streams close', (version) => {
-  async function open(options?: StreamOptions) {
+  async function open(options?: StreamOptions, onClient?: (client: TLSSocket, link: Link) => void) {
     const link = new Link();
     link.delayMs = 1;
     link.server = link.streamTo('client', options);
@@ -27,6 +27,7 @@ describe.each([
       checkServerIdentity: () => undefined,
       ...version,
     });
+    onClient?.(client, link);
     const [[server]] = await Promise.all([once(listener, 'secureConnection'), once(client, 'secureConnect')]);
     const errors: unknown[] = [];
     for (const side of [client, server]) side.on('error', ({ code }: { code: string }) => errors.push(code));
@@ -51,6 +52,15 @@ describe.each([
     const { client, server, errorsAtClose } = await open();
     client.end(file);
     expect(await text(server)).toBe(file);
+    expect(await errorsAtClose).toEqual([]);
+  });
+
+  it('after a whole upload has arrived together with the end of the handshake', async () => {
+    const { server, errorsAtClose } = await open({}, (client, link) => {
+      client.end('short').resume();
+      link.delayMs = 30;
+    });
+    expect(await text(server)).toBe('short');
     expect(await errorsAtClose).toEqual([]);
   });
 

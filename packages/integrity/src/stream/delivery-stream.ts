@@ -13,7 +13,7 @@ import {
 import { defaultDeadAfterMs } from '../ack-retry/options.js';
 import { Queue } from '../ack-retry/queue.js';
 import { Connection, type StreamStatus } from './connection.js';
-import { detectTls, isTlsAlert } from './tls.js';
+import { detectTls, isTlsAlert, splitOffTlsAlert } from './tls.js';
 
 /** Options of a stream over any link. The two sides need not agree on them. */
 export interface StreamOptions {
@@ -46,6 +46,8 @@ type Callback = (error?: Error | null) => void;
 
 /** While the reader pauses, this many blocks are joined, so that small blocks cost little more than their bytes. */
 const joinedBlocks = 1024;
+/** Number of turns after which a TLS socket has seen a short write complete. */
+const tlsWriteTurns = 3;
 
 /** Names of the {@link StreamOptions}. */
 export const streamOptionNames = ['deadAfterMs', 'datagramBytesMax', 'allowHalfOpen'];
@@ -109,6 +111,7 @@ export class DeliveryStream extends Duplex {
   #isEndPushed = false;
   /** State of the TLS socket that wraps this stream, if there is one. */
   #tls: 'open' | 'destroyed' | undefined;
+  #alertDelayTurns = 0;
   #isConnectEmitted = false;
   #isDisconnected = false;
   #isSending = false;
@@ -304,9 +307,11 @@ export class DeliveryStream extends Duplex {
     const unread = this.#unread;
     if (this.#wantsData || connection.delivered.length >= joinedBlocks) {
       const received = Buffer.concat(connection.delivered.splice(0));
-      if (received.length > 0) unread.push(received);
+      const parts = this.#tls === 'open' ? splitOffTlsAlert(received) : [received];
+      for (const part of parts) if (part.length > 0) unread.push(part);
     }
     for (let chunk = unread.at(0); chunk !== undefined && this.#wantsData; chunk = unread.at(0)) {
+      if (this.#delayIfAlert(chunk)) break;
       unread.shift();
       this.#readBytes += chunk.length;
       // `push` can call `_read`.
@@ -317,6 +322,18 @@ export class DeliveryStream extends Duplex {
     if (!connection.hasReceivedAll || this.#hasUnread || this.#isEndPushed) return;
     this.#isEndPushed = true;
     this.push(null);
+  }
+
+  /**
+   * Returns whether a chunk must wait for the next turn. A TLS socket that is destroyed at the peer's closing alert, as
+   * by `for await`, omits its own alert while a write is pending. After a short upload, that of the session ticket is.
+   */
+  #delayIfAlert(chunk: Uint8Array): boolean {
+    const isAlert = this.#tls === 'open' && isTlsAlert(chunk);
+    const mustWait = isAlert && this.#connection.phase === 'open' && this.#alertDelayTurns < tlsWriteTurns;
+    this.#alertDelayTurns = mustWait ? this.#alertDelayTurns + 1 : 0;
+    if (mustWait) this.#scheduleTurn();
+    return mustWait;
   }
 
   #closeIfDone(): void {

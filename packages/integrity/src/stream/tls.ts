@@ -34,3 +34,9 @@ export function isTlsAlert(bytes: Uint8Array): boolean {
   if (!isOneShortRecord) return false;
   return type === alertType || (type === applicationDataType && lengthLow === encryptedAlertBytes);
 }
+
+/** Splits received bytes in two if their end looks like an alert of TLS 1.3. The first part may be empty. */
+export function splitOffTlsAlert(bytes: Uint8Array): Uint8Array[] {
+  const last = bytes.subarray(-(headerBytes + encryptedAlertBytes));
+  return isTlsAlert(last) ? [bytes.subarray(0, -last.length), last] : [bytes];
+}
