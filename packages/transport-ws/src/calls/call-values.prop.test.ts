@@ -56,6 +56,7 @@ it.each([
 
 it.each([
   ['holes', '[[-7,4294967295]]'],
+  ['holes', '[[1,-2],0]'],
   ['no index', '[["Buffer",[-7,4294967295]]]'],
   ['used twice', '[[0]]'],
   ['used twice', JSON.stringify([...Array.from({ length: 60 }, (_, at) => [at + 1, at + 1]), 0])],
