@@ -19,8 +19,8 @@ const read = (file: string) => readFileSync(new URL(`../${file}`, import.meta.ur
 const lineCount = (code: string) => code.trimEnd().split('\n').length;
 
 /** Returns an example with free ports and a temporary directory. */
-async function localized(name: string): Promise<string> {
-  let code = read(`examples/${name}.js`).replaceAll('data/', `${await temporaryDirectory(name)}/`);
+async function localized(name: string, source = read(`examples/${name}.js`)): Promise<string> {
+  let code = source.replaceAll('data/', `${await temporaryDirectory(name)}/`);
   for (const address of code.match(/127\.0\.0\.1:7\d+/g) ?? [])
     code = code.replace(address, await reserveAddress());
   return code;
@@ -86,6 +86,17 @@ it('the programs of different pages share no port and no directory', () => {
     return [...new Set(text.match(/ws:\/\/127\.0\.0\.1:7\d+|(?<=directory: .)data\/[\w${}-]+/g))];
   });
   expect(used).toEqual([...new Set(used)]);
+});
+
+it(...needs('POSIX', "the README's ticket program closes at a deploy while its call waits"), async () => {
+  const [, source = ''] = /#region example.*?```js\n(.*?)```/s.exec(read('../README.md')) ?? [];
+  const impatient = source.replace('close());', "close({ timeoutMs: 100 })); console.log('is open');");
+  const alone = start(await localized('tickets', impatient), 'n1');
+  await alone.printed('is open');
+  expect(await alone.stop('SIGTERM')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('is closed'),
+  });
 });
 
 describe.concurrent('the guide', () => {

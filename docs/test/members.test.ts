@@ -3,6 +3,7 @@ import { copyFile, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import {
   cleanUp,
+  needs,
   reserveAddress,
   reservePorts,
   Subprocess,
@@ -99,13 +100,27 @@ it('the commands replace a node of the program', async () => {
     await start([synod, ...command.split(' ')], command.startsWith('node') ? /clients at/ : members);
 });
 
-it('the example replaces a node of the lock service, and restarts the new node', async () => {
+/** Compiles the lock service into the project, after `change`. */
+async function writeLockService(change = (text: string) => text): Promise<void> {
   const addresses = new Map<string, string>();
   for (const name of ['lock-service/locks', 'lock-service/node', 'lock-service/replace-node']) {
-    const text = await read(`examples/${name}.ts`, addresses);
+    const text = change(await read(`examples/${name}.ts`, addresses));
     const code = ts.transpile(text, { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext });
     await writeFile(new URL(`${name}.js`, project), code.replace("locks.ts'", "locks.js'"));
   }
+}
+
+it(...needs('POSIX', 'a node of the lock service releases its lock at a deploy'), async () => {
+  await writeLockService((text) => text.replace(/, n2: .*'/, '').replace('ttlMs: 3000', 'ttlMs: 600_000'));
+  const first = await start(['lock-service/node.js'], /token \d+\n/);
+  expect(await first.child.stop('SIGTERM')).toMatchObject({ code: 0 });
+  // A lock that is still held keeps its token.
+  const second = await start(['lock-service/node.js'], /token \d+\n/);
+  expect(first.child.stdout).not.toContain(second.match);
+});
+
+it('the example replaces a node of the lock service, and restarts the new node', async () => {
+  await writeLockService();
   const founder = (id: string) => start(['lock-service/node.js', id], /prints with token/);
   const [n3] = await Promise.all([founder('n3'), founder('n2'), founder('n1')]);
   await n3.child.stop('SIGTERM');

@@ -3,9 +3,7 @@ import { machine } from 'synod';
 export const locks = machine({
   initial: { held: new Map<string, { owner: string; token: number }>() },
   timers: {
-    expire(state, name: string) {
-      state.held.delete(name);
-    },
+    expire: (state, name: string) => void state.held.delete(name),
   },
   commands: {
     acquire(state, { name, owner, ttlMs }: { name: string; owner: string; ttlMs: number }, { index, after }) {

@@ -7,10 +7,11 @@ const peers = { n1: 'ws://127.0.0.1:7141', n2: 'ws://127.0.0.1:7142', n3: 'ws://
 const node = await open({ machine: locks, id, directory: `data/lock-service/${id}`, peers });
 // A warning says why a node has failed. One whose state has diverged still votes, so it must keep running.
 node.failed.catch(({ code }) => code === 'STATE_DIVERGED' || setImmediate(() => process.exit(1)));
-process.once('SIGTERM', () => void node.close().then(() => process.exit()));
+const stopping = new AbortController();
+process.once('SIGTERM', () => stopping.abort());
 const report = (error: Error) => console.error(error.message);
 
-for (;;) {
+while (!stopping.signal.aborted) {
   const lock = await node.commands.acquire({ name: 'printer', owner: id, ttlMs: 3000 }).catch(report);
   if (lock?.granted) {
     console.log(`${id} prints with token ${lock.token}`);
@@ -19,3 +20,4 @@ for (;;) {
   }
   await setTimeout(100);
 }
+await node.close(); // only now, so that a deploy lets the work finish and releases the lock
