@@ -20,6 +20,8 @@ interface Situation {
   readonly lagSeconds?: number;
   /** Streams that each server holds from the start. */
   readonly streams?: number;
+  /** From this second after the fault began, every good answer is a stream that stays open. */
+  readonly onlyStreamsFrom?: number;
 }
 
 const refuses: Answer = ['failure', 1];
@@ -40,6 +42,8 @@ const grid: readonly (readonly [string, Situation, secondsMax: number])[] = [
   ['status 500, with open streams', { fault: answers500, seconds: 30, streams: 2 }, 5],
   ['refusals, with open streams', { fault: refuses, seconds: 7, streams: 20 }, 6],
   ['slowness, with open streams', { fault: isSlow, seconds: 10, streams: 2 }, 20],
+  ['a restart, with only streams', { fault: refuses, seconds: 2, onlyStreamsFrom: -7 }, 3],
+  ['status 500, with only streams since', { fault: answers500, seconds: 30, onlyStreamsFrom: 0 }, 5],
   ['all were down', { fault: refuses, seconds: 30, hitsAll: true }, 2],
   ['all hung', { fault: hangs, seconds: 30, hitsAll: true }, 2],
   ['all hung, and it is the last', { fault: hangs, seconds: 42, hitsAll: true, lagSeconds: 2 }, 6],
@@ -97,7 +101,7 @@ function shareOf(server: number, picks: readonly number[]): number {
 
 /** Sends requests at random times, without retries. Returns the servers that were picked in each second since the fault began. */
 function simulate(situation: Situation, strategy: Strategy, rate: number, secondsAfter: number): number[][] {
-  const { fault, seconds, servers = 3, hitsAll, lagSeconds = 0, streams = 0 } = situation;
+  const { fault, seconds, servers = 3, hitsAll, lagSeconds = 0, streams = 0, onlyStreamsFrom } = situation;
   const random = new Random(2);
   const ids = Array.from({ length: servers }, (_, at) => `${at}`);
   const balancer = new Balancer({ endpoints: ids.map((id) => ({ id })), strategy });
@@ -122,7 +126,8 @@ function simulate(situation: Situation, strategy: Strategy, rate: number, second
     const isFaulty = second >= 0 && second < repairSecond && (hitsAll || server === 0);
     const [result, latencyMs]: Answer = isFaulty ? fault : ['success', usualMs * (0.5 + random.float())];
     const outcome = { result, nowMs: nowMs + latencyMs };
-    ends.put(outcome.nowMs, () => balancer.done(pick, outcome));
+    const staysOpen = !isFaulty && onlyStreamsFrom !== undefined && second >= onlyStreamsFrom;
+    ends.put(outcome.nowMs, () => (staysOpen ? balancer.answered(pick) : balancer.done(pick, outcome)));
   }
   return picks;
 }

@@ -7,7 +7,7 @@ import { parseInteger, parseKnown, parseNumber } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
 import { noSlot, type Slot } from '../endpoint.js';
 import type { Explanation } from '../endpoint-status.js';
-import type { Outcome, PickContext } from '../pick.js';
+import type { Outcome, Pick, PickContext } from '../pick.js';
 import { type EndpointView, numbersFor } from '../slot-table.js';
 import { checkTime } from '../value-checks.js';
 import { PenaltyPeriod } from './penalty-period.js';
@@ -108,11 +108,12 @@ export class PeakEwma implements Strategy {
   answered(slot: Slot): void {
     // If the first answer is a stream, the endpoint would otherwise get no other request until it ends.
     if (this.#costsMs[slot] === 0) this.#costsMs[slot] = this.#latestLatencyMs;
+    this.#countSuccess(slot, this.#stampsMs[slot] ?? 0);
   }
 
   /** {@inheritDoc Strategy.ended} */
-  ended(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number): void {
-    if (result === 'success') this.#succeeded(slot, latencyMs, nowMs);
+  ended(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number, pick: Pick): void {
+    if (result === 'success') this.#succeeded(slot, latencyMs, nowMs, pick);
     else if (result !== 'cancelled') this.#failed(slot, latencyMs, nowMs);
     // For a cancelled request the latency is only a lower bound: it can raise the cost but must not lower it.
     else if (latencyMs > (this.#costsMs[slot] ?? 0)) this.#observe(slot, latencyMs, nowMs);
@@ -171,11 +172,18 @@ export class PeakEwma implements Strategy {
     return true;
   }
 
-  #succeeded(slot: Slot, latencyMs: number, nowMs: number): void {
+  #succeeded(slot: Slot, latencyMs: number, nowMs: number, { isAnswered }: Pick): void {
     this.#latestLatencyMs = Math.max(costMsMin, latencyMs);
     this.#observe(slot, this.#latestLatencyMs, nowMs);
+    if (!isAnswered) this.#countSuccess(slot, nowMs);
+  }
+
+  /** Ends the penalties when their period is over. */
+  #countSuccess(slot: Slot, nowMs: number): void {
     if (!this.#period.succeeded(this.#latestLatencyMs, nowMs)) return;
-    for (const each of this.#penalized) this.#costsMs[each] = this.#period.meanLatencyMs;
+    // While no request ends, the costs of the others decay far below the latest latency.
+    const costMs = Math.min(this.#period.meanLatencyMs, this.#costAfter(slot, 0, nowMs));
+    for (const each of this.#penalized) this.#costsMs[each] = costMs;
     this.#penalized.clear();
   }
 
