@@ -15,7 +15,7 @@ export interface CloseOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * Completes the requests in flight. Called after the leadership was transferred; it must limit its own time. Default: waits
-   * for the open calls of `submit`, `propose` and `retry`, until a third of the limit is left, but at most 5 seconds of it.
+   * for the open calls of `submit`, `propose` and `retry`. A third of `timeoutMs`, at most 5 seconds, is kept for closing.
    * New calls are then completed, or refused with `CLOSED` and no effect.
    */
   readonly drain?: (() => Promise<void>) | undefined;

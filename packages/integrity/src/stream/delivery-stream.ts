@@ -326,7 +326,8 @@ export class DeliveryStream extends Duplex {
 
   /**
    * Returns whether a chunk must wait for the next turn. A TLS socket that is destroyed at the peer's closing alert, as
-   * by `for await`, omits its own alert while a write is pending. After a short upload, that of the session ticket is.
+   * by `for await`, omits its own alert while a write is pending. After a short upload, it is still writing its
+   * session ticket.
    */
   #delayIfAlert(chunk: Uint8Array): boolean {
     const isAlert = this.#tls === 'open' && isTlsAlert(chunk);

@@ -17,7 +17,7 @@ export class OpenWrites {
     this.#id = id;
   }
 
-  /** Runs one write. It is not refused while a retry is open, because it may be an attempt of that. */
+  /** Runs one write. A closing node accepts it while a call of `retry` is open, because it may belong to that call. */
   run<Value>(write: () => Promise<Value>): Promise<Value> {
     if (this.#refusal !== undefined && this.#retries === 0) return Promise.reject(this.#refusal);
     const outcome = write();
