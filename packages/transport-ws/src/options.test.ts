@@ -36,6 +36,7 @@ describe('options', () => {
     ['listen.path', { listen: { port: 0, path: 'synod' } }],
     ['listen.path', { listen: { port: 0, path: '/a/../b' } }],
     ['listen.path', { listen: { server: createServer(), path: '/' } }],
+    ['listen.server is undefined', { listen: { port: 0, server: undefined } }],
     ['heartbeatMs', { heartbeatMs: 0 }],
     ['reconnect.baseMs', { reconnect: { baseMs: 0 } }],
     ['reconnect.delayMsMax', { reconnect: { baseMs: 100, delayMsMax: 99 } }],

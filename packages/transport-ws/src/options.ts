@@ -323,8 +323,9 @@ function listenAtOwnAddress({ id, peers, token, tls }: WebSocketTransportOptions
 function parseListen(listen: ListenOptions | SharedServerOptions): ListenSettings {
   parseKnown(listen, 'listen', ['host', 'port', 'additional', 'path', 'server']);
   if ('server' in listen) {
-    const { server, path } = parseKnown(listen, 'listen with a server', ['server', 'path']);
-    return { server: parseServer(server, 'listen.server'), path: parsePath(path) };
+    const server = parseServer(listen.server, 'listen.server');
+    const { path } = parseKnown(listen, 'listen with a server', ['server', 'path']);
+    return { server, path: parsePath(path) };
   }
   const { additional = [], path, ...main } = listen;
   return {
