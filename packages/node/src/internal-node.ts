@@ -55,7 +55,7 @@ const waitingCheckMs = 500;
 /** Default time limit of `close` and `stop`, in milliseconds. */
 export const closingMsDefault = 15_000;
 /** The part of the limit of `close` that is kept for the last snapshot and for closing the files. */
-const closingReserve = { share: 1 / 3, mostMs: 5000 };
+const closingReserve = { share: 1 / 3, msMax: 5000 };
 /** Ticks after its time limit in which an attempt can still report its own error, which knows the effect. */
 const graceTicks = 3;
 const methods = { submit: 'submit', submitFreeing: 'submitFreeing' } as const;
@@ -589,7 +589,7 @@ export function internalsOf<Result>(node: ClusterNode<Result>): InternalNode<Res
 
 /** Returns how many milliseconds of the limit of `close` the writes in flight may take. */
 export function drainingMsOf(timeoutMs: number): number {
-  return timeoutMs - Math.min(closingReserve.share * timeoutMs, closingReserve.mostMs);
+  return timeoutMs - Math.min(closingReserve.share * timeoutMs, closingReserve.msMax);
 }
 
 function writeIndex(index: LogIndex): Uint8Array {

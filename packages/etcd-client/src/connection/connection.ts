@@ -66,7 +66,7 @@ interface Failure {
 const methodsByRequest = new Map<string, Method>(methods.map((method) => [method.request.name, method]));
 
 /** The first attempt of a repeatable call gets this share of the time limit. Each timeout doubles it. */
-const firstAttempt = { share: 1 / 8, leastMs: 500, mostMs: proofMs.limit };
+const firstAttempt = { share: 1 / 8, msMin: 500, msMax: proofMs.limit };
 /** Calls beyond this limit wait in the process, so that renewals overtake them. A large call counts as several. */
 const inFlight = { callsMax: 256, bytesPerCall: 64 * 1024 };
 /** Shortest time between two new connections to an only endpoint. */
@@ -283,8 +283,8 @@ export class Connection {
     const { signal, timeoutMs = this.settings.timeoutMs, isRepeatable = false } = policy;
     const method = methodOf(name);
     const isSplit = isRepeatable && policy.route === undefined;
-    const shareMs = Math.min(timeoutMs * firstAttempt.share, firstAttempt.mostMs);
-    let attemptMs = isSplit ? Math.max(firstAttempt.leastMs, shareMs) : timeoutMs;
+    const shareMs = Math.min(timeoutMs * firstAttempt.share, firstAttempt.msMax);
+    let attemptMs = isSplit ? Math.max(firstAttempt.msMin, shareMs) : timeoutMs;
     let problem =
       this.#metadata === undefined ? 'the login has not completed' : 'earlier calls took too long';
     let cause: RpcError | undefined;
@@ -323,7 +323,7 @@ export class Connection {
       const isTimeout = error === unanswered;
       if (isTimeout) attemptMs *= 2;
       // A short time limit says nothing about the server.
-      const isCutShort = isTimeout && limitMs < firstAttempt.leastMs;
+      const isCutShort = isTimeout && limitMs < firstAttempt.msMin;
       if (!isCutShort || failures === 0) {
         problem = `${channel.name}: ${error.message}`;
         cause = error;
@@ -428,7 +428,7 @@ export class Connection {
   #trackSilence(route: Route, outcome: Failure | { readonly response: unknown }, startMs: number): void {
     const isSilent = 'error' in outcome && [unanswered, stuck, cancelled].includes(outcome.error);
     route.silentSinceMs = isSilent ? (route.silentSinceMs ?? startMs) : undefined;
-    if (isSilent && performance.now() - (route.silentSinceMs ?? startMs) >= firstAttempt.leastMs)
+    if (isSilent && performance.now() - (route.silentSinceMs ?? startMs) >= firstAttempt.msMin)
       this.leave(route, outcome.isUnsent);
   }
 

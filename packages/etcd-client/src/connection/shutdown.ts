@@ -38,7 +38,7 @@ interface Holder {
 /** How long `close` waits for the store: at most, and once the caller's limit has passed. */
 const cleanUpMs = { most: 3000, afterLimit: 500 };
 /** The part of the limit of `close` in which runs are told to stop, and its bounds. */
-const notice = { share: 0.2, leastMs: 500, mostMs: 5000 };
+const notice = { share: 0.2, msMin: 500, msMax: 5000 };
 /** What to do if `close` waits for a long time. */
 export const closeAdvice =
   'to limit this, pass timeoutMs. If the work itself waits for close(), neither will end';
@@ -163,7 +163,7 @@ export class Shutdown {
     await waitAtMost(Number.POSITIVE_INFINITY, signal, endOf(this.#runs));
     this.#steps.begun.end(this.requested.reason);
     // Even after the limit, so that a run that stops at once is recorded as failed, and need not be found to be lost.
-    await waitAtMost(notice.leastMs, undefined, endOf(this.#holders));
+    await waitAtMost(notice.msMin, undefined, endOf(this.#holders));
   }
 
   async #finishWrites(): Promise<void> {
@@ -181,7 +181,7 @@ export class Shutdown {
 
 /** Returns after how many milliseconds of the limit of `close` the runs of schedules are told to stop. */
 export function noticeAfterMs(limitMs: number): number {
-  return Math.max(0, limitMs - Math.min(Math.max(notice.share * limitMs, notice.leastMs), notice.mostMs));
+  return Math.max(0, limitMs - Math.min(Math.max(notice.share * limitMs, notice.msMin), notice.msMax));
 }
 
 /** Checks the options of `close`. The name of a signal is ignored, so that `close` can be a listener of `SIGTERM`. */
