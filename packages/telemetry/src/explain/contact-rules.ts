@@ -112,7 +112,10 @@ function restarts({ id }: ObservedNode, { history }: ClusterView): Cause | undef
 function absence(node: ObservedNode, view: ClusterView): Cause | Note | undefined {
   const { id, status, process, clientPort, isPortClosed } = node;
   const links = view.links.filter(({ peer }) => peer === id);
-  if (links.some(carries)) return undefined;
+  if (links.some(carries))
+    return status === undefined && view.leader !== undefined && isConnecting(links)
+      ? `${id} has not connected to all nodes yet.`
+      : undefined;
   const { replace, host } = adviceFor(view);
   if (
     process?.exit?.code === lostDiskExitCode ||
@@ -170,6 +173,15 @@ function absence(node: ObservedNode, view: ClusterView): Cause | Note | undefine
     cause: `The address of ${id} accepts connections, but nothing responds: its process is paused or blocked${host ? `, possibly by the ${host}` : ''}, unless a proxy accepts them.${report}`,
     next: `Look at the state and CPU use of the process of ${id}. If it is stopped, resume it with SIGCONT. Otherwise check the proxies on the way, or restart it.`,
   };
+}
+
+/** Returns whether the missing links to a node are still expected: after a start, it reaches its peers one by one. */
+function isConnecting(links: readonly Link[]): boolean {
+  const missing = links.filter((link) => !carries(link));
+  const isExpected = ({ absence, silentMs }: Link) =>
+    (absence === 'shutDown' && silentMs < limits.restartMs) ||
+    (absence === 'new' && silentMs < limits.firstContactMs);
+  return missing.length > 0 && missing.every((link) => isExpected(link) && !isRefused(link));
 }
 
 /** Finds the pairs of nodes with a fault. If all pairs have it, or all pairs of one node, they are one place. */

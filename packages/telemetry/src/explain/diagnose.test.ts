@@ -109,6 +109,10 @@ const lost = { ...cut, probe: { result: 'unreachable' } } as const;
 const refused = (code: string) =>
   ({ ...cut, refusal: { by: 'us', code, reason: 'a reason', ageMs: 100 } }) as const;
 const n3Missing = (link: Partial<PeerSignals>): Situation => ({ missing: ['n3'], links: { n3: link } });
+const n3ReachesOnlyN2 = (link: Partial<PeerSignals>): Situation => ({
+  missing: ['n3'],
+  links: { 'n1>n3': link },
+});
 const leaderless = { role: 'pre-candidate', leader: undefined } as const;
 const full = { storage: { full: true } };
 const grown = (ms: number): Wait => ({ ms, growth: { ageMs: 7_000, isSteady: true, longestMs: 2 * ms } });
@@ -208,6 +212,8 @@ describe('findings', () => {
     ['a link that is reconnecting', { links: { n3: { connected: false } } }],
     ['a restart', n3Missing({ ...closed, absence: 'shutDown' })],
     ['a new member', n3Missing({ ...closed, absence: 'new' })],
+    ['a restarted node that has reached one peer', n3ReachesOnlyN2({ ...closed, absence: 'shutDown' })],
+    ['a new member that has reached one peer', n3ReachesOnlyN2({ ...closed, absence: 'new' })],
     ['one missing status', { missing: ['n1'] }],
     ['one stall', { signals: { n1: { waits: { eventLoop: spike(0) } } } }],
     ['one slow request', { signals: { n1: { traffic: { ...idle, duration: spike(0) } } } }],
@@ -241,6 +247,9 @@ describe('findings', () => {
     ['LINK_BROKEN n3', n3Missing(lost)],
     ['LINK_BROKEN n3', { links: { n3: lost } }],
     ['LINK_BROKEN n3', { ...n3Missing(closed), clientPorts: { n3: { url: '', result: 'responds' } } }],
+    ['LINK_BROKEN n1 n3', n3ReachesOnlyN2(lost)],
+    ['LINK_BROKEN n1 n3', n3ReachesOnlyN2({ ...closed, absence: 'shutDown', silentMs: 90_000 })],
+    ['PEER_REFUSED n1 n3', n3ReachesOnlyN2({ ...refused('WRONG_NODE'), absence: 'shutDown' })],
     ['LINK_BROKEN n2 n3', { links: { 'n2>n3|n3>n2': lost } }],
     ['LINK_BROKEN n1 n2', { signals: { n1: { history: [often('disconnected', 'n2')] } } }],
     [
