@@ -90,8 +90,8 @@ it('the programs of different pages share no port and no directory', () => {
 
 it(...needs('POSIX', "the README's ticket program closes at a deploy while its call waits"), async () => {
   const [, source = ''] = /#region example.*?```js\n(.*?)```/s.exec(read('../README.md')) ?? [];
-  const impatient = source.replace('close());', "close({ timeoutMs: 100 })); console.log('is open');");
-  const alone = start(await localized('tickets', impatient), 'n1');
+  const announcing = source.replace('close());', "$& console.log('is open');");
+  const alone = start(await localized('tickets', announcing), 'n1');
   await alone.printed('is open');
   expect(await alone.stop('SIGTERM')).toMatchObject({
     code: 0,
