@@ -67,9 +67,11 @@ for (const [signal, code] of Object.entries({ SIGHUP: 129, SIGINT: 130, SIGTERM:
 
 if (names.every((name) => checksOfSource.includes(name)) || (await runTasks('build', ['build']))) {
   // The checks have no deadlines, so they use the time in which the tests wait for timers and sockets.
-  await Promise.all([runChecks(quickChecks, { lowPriority: true }), runTests('tests')]);
+  const checking = runChecks(quickChecks, { lowPriority: true });
+  for (const group of ['tests', 'smoke']) await runTests(group);
+  await checking;
   await runChecks(['release', 'docs']);
-  for (const group of ['smoke', 'essentials', 'processes']) await runTests(group);
+  for (const group of ['essentials', 'processes']) await runTests(group);
 }
 report();
 
