@@ -151,7 +151,7 @@ async function runTests(group) {
   const file = path.join(root, '.config', '.cache', `${group}.json`);
   fs.rmSync(file, { force: true });
   const flags = ['--reporter=default', '--silent=passed-only'];
-  flags.push('--reporter=json', `--outputFile=${file}`);
+  flags.push('--reporter=./.config/skip-reporter.mjs', '--reporter=json', `--outputFile=${file}`);
   flags.push(...groups[group].map((project) => `--project=${project}`));
   const settings = { SYNOD_BUILT: '1' };
   if (group === 'essentials') settings.SYNOD_ESSENTIALS = '1';
@@ -184,11 +184,12 @@ function failuresOfFile({ name, status, message, assertionResults: tests }) {
   return failed.map(({ fullName, failureMessages }) => failure(`${file} > ${fullName}`, failureMessages[0]));
 }
 
-/** The reason is "(needs ...)" in the name of a skipped test or of its suite. */
+/** The reason is the note of `context.skip`, or else "(needs ...)" in the name of a skipped test or of its suite. */
 function skipReasons({ name, assertionResults: tests }) {
   return tests
     .filter(({ status }) => status !== 'passed' && status !== 'failed')
-    .map(({ fullName }) => /\((needs [^)]*)\)/.exec(fullName)?.[1] ?? `in ${path.relative(root, name)}`);
+    .map(({ meta, fullName }) => meta.skipNote ?? /\((needs [^)]*)\)/.exec(fullName)?.[1])
+    .map((reason) => reason ?? `in ${path.relative(root, name)}`);
 }
 
 function stopIfInterrupted(code) {

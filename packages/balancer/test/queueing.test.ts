@@ -98,7 +98,7 @@ it('a server that fails fast gets more than its share of 5 % only if failures ar
 });
 
 it.runIf(process.env.SYNOD_BALANCER_TABLES)(
-  'prints the response times for the guide',
+  'prints the response times for the guide (needs SYNOD_BALANCER_TABLES)',
   { timeout: 600_000 },
   () => {
     const scenarios = [
