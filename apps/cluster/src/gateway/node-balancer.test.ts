@@ -1,4 +1,4 @@
-/** Compares strategies in virtual time. In real time, a pause of the machine makes every node look slow. */
+/** These tests use virtual time. In real time, a pause of the machine makes every node look slow. */
 import type { NodeId } from '@synod/core';
 import { afterEach, expect, it, vi } from 'vitest';
 import { NodeBalancer, type ReadStrategy } from './node-balancer.js';
@@ -43,4 +43,20 @@ it('has at most a quarter of the p99 latency with the default or peak EWMA compa
   expect(roundRobinMs).toBeGreaterThanOrEqual(1_000);
   expect(await p99MsWith('adaptive')).toBeLessThanOrEqual(roundRobinMs / 4);
   expect(await p99MsWith('peak-ewma')).toBeLessThanOrEqual(roundRobinMs / 4);
+});
+
+it.each([
+  { state: 'starting', failures: 0 },
+  { state: 'ejected', failures: 10 },
+])('reports that the state $state has ended, even without further reads', ({ state, failures }) => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  const balancer = new NodeBalancer('adaptive', () => {});
+  const ids = ['n1', 'n2', 'n3'];
+  balancer.setMembers(ids);
+  for (const id of ids) balancer.mark(id, true);
+  for (let count = 0; count < failures; count++) balancer.pick('color', ['n2', 'n3'])?.done('failure');
+  expect(balancer.status()[0]?.state).toBe(state);
+
+  vi.advanceTimersByTime(60_000);
+  expect(balancer.status()[0]?.state).toBe(failures === 0 ? 'fit' : 'trial');
 });

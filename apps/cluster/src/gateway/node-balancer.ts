@@ -122,6 +122,8 @@ export class NodeBalancer {
 
   /** Returns the health of each node, and the reason for its share of the requests. */
   status(): readonly (EndpointHealthStatus & { readonly reason: string | undefined })[] {
+    // Otherwise only a read would end a slow start or an ejection.
+    this.#health.advance(performance.now());
     const reasons = new Map(this.#balancer.status().map(({ endpoint, reason }) => [endpoint.id, reason]));
     return this.#health.status().map((health) => ({ reason: reasons.get(health.id), ...health }));
   }
