@@ -7,6 +7,7 @@ import * as http2 from 'node:http2';
 import * as path from 'node:path';
 import { AsnConvert } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
+import { afterReading } from '@synod/etcd-client/internal/wire';
 import type { ExplainDocument, NodeStatusDocument } from '@synod/telemetry';
 import {
   cleanUp,
@@ -532,7 +533,7 @@ async function grpcStatus(url: string, metadata = {}, certificate = {}): Promise
     .resume()
     .end(Uint8Array.of(0, 0, 0, 0, 3, 10, 1, 97));
   await new Promise((resolve) => stream.on('close', resolve));
-  session.destroy();
+  afterReading(() => session.destroy());
   return received['grpc-status'];
 }
 

@@ -6,6 +6,7 @@ import { connect } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { connect as connectClient } from '@synod/etcd-client';
+import { afterReading } from '@synod/etcd-client/internal/wire';
 import { metricDefinitions } from '@synod/telemetry';
 import { cleanUp, requireProgram, Subprocess, waitFor } from '@synod/testing/internal/processes';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
@@ -80,7 +81,7 @@ it.each(['gRPC', 'JSON'])('traces an etcd write over %s that a follower forwards
     await fetch(`${followerUrl}/v3/kv/put`, { method: 'POST', headers, body: '{"key":"YQ=="}' });
   else {
     const session = connect(followerUrl);
-    onTestFinished(() => session.destroy());
+    onTestFinished(() => afterReading(() => session.destroy()));
     const call = session.request({
       ':method': 'POST',
       ':path': '/etcdserverpb.KV/Put',

@@ -6,7 +6,7 @@ import * as http2 from 'node:http2';
 import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { rotatingLookup } from '../src/connection/lookup.js';
-import { type CallOptions, connect } from '../src/index.js';
+import { type CallOptions, type Client, connect } from '../src/index.js';
 import { encodeFrame, messageType, status } from '../src/wire/index.js';
 
 type Handler = (stream: http2.ServerHttp2Stream) => void;
@@ -164,4 +164,67 @@ test('close destroys a socket that is still connecting, which would keep the pro
   await client.close();
   expect(sockets.map(({ destroyed }) => destroyed)).toEqual([true]);
   await reading;
+});
+
+/** Returns the sessions that are opened from now on, and the resets in a turn of the event loop that has read a frame. */
+function observeResets() {
+  const sessions: http2.ClientHttp2Session[] = [];
+  const whileReading: string[] = [];
+  let isReading = false;
+  const onFrame = () => {
+    if (!isReading)
+      setImmediate(() => {
+        isReading = false;
+      });
+    isReading = true;
+  };
+  const afterCalls = <Result>(owner: object, method: string, observe: (result: Result) => void) => {
+    const methods = owner as Record<string, (...values: unknown[]) => Result>;
+    const original = Reflect.get(owner, method).bind(owner);
+    vi.spyOn(methods, method).mockImplementation((...values) => {
+      const result = original(...values);
+      observe(result);
+      return result;
+    });
+  };
+  afterCalls(process.getBuiltinModule('node:http2'), 'connect', (session: http2.ClientHttp2Session) => {
+    sessions.push(session);
+    afterCalls(session, 'destroy', () => isReading && whileReading.push('session.destroy'));
+    afterCalls(session, 'request', (stream: http2.ClientHttp2Stream) => {
+      stream.on('response', onFrame).on('trailers', onFrame);
+      afterCalls(stream, 'close', () => isReading && whileReading.push('stream.close'));
+    });
+  });
+  return { sessions, whileReading };
+}
+
+const stopped = failing(status.unavailable, 'etcdserver: server stopped');
+const put = (client: Client, options?: CallOptions) => client.keys('').put('k', 1, options);
+
+// A reset at that time can corrupt the heap, but seldom does, so this tests the rule and not the crash.
+test.each<[string, Handler[], (client: Client) => Promise<unknown>[]]>([
+  ['a close after a call', [succeeding], (client) => [put(client).then(() => client.close())]],
+  ['leaving a server that fails', [stopped], (client) => [put(client)]],
+  [
+    'the last call to a server that was left',
+    [(stream) => setTimeout(succeeding, 100, stream), stopped],
+    (client) => [put(client), put(client)],
+  ],
+  ['the error page of a proxy', [(stream) => stream.respond({ ':status': 502 })], (client) => [put(client)]],
+  [
+    'an abort after another call',
+    [succeeding],
+    (client) => {
+      const stop = new AbortController();
+      return [put(client).then(() => stop.abort()), put(client, { signal: stop.signal })];
+    },
+  ],
+])('%s resets nothing while Node reads a frame', async (_, handlers, call) => {
+  const { sessions, whileReading } = observeResets();
+  const client = connect([await serve((stream) => handlers.shift()?.(stream)), refusing]);
+  await Promise.allSettled(call(client));
+  await client.close();
+  expect(sessions).not.toHaveLength(0);
+  await expect.poll(() => sessions.every(({ destroyed }) => destroyed)).toBe(true);
+  expect(whileReading).toEqual([]);
 });

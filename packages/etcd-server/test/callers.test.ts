@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect as connectTls } from 'node:tls';
+import { afterReading } from '@synod/etcd-client/internal/wire';
 import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
@@ -80,7 +81,7 @@ it('counts work that has failed, but no other warning of the client', async () =
 it('reports a connection that uses all its streams', async () => {
   const { endpoint, reported } = await start({ streamsMax: 1 });
   const session = connectHttp2(endpoint).on('error', () => {});
-  onTestFinished(() => session.destroy());
+  onTestFinished(() => afterReading(() => session.destroy()));
   session
     .request({ ':method': 'POST', ':path': '/etcdserverpb.Watch/Watch', 'content-type': 'application/grpc' })
     .on('error', () => {});

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, rmdirSync } from 'node:fs';
 import { connect as connectHttp2 } from 'node:http2';
 import { basename, join } from 'node:path';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { Connection, openChannels } from '@synod/etcd-client/internal/wire';
+import { afterReading, Connection, openChannels } from '@synod/etcd-client/internal/wire';
 import { readBackupHeader } from '@synod/node/backup';
 import { injectDiskFault } from '@synod/testing/disk-faults';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
@@ -170,7 +170,7 @@ describe('a single node', () => {
       autoDisarm: false,
     });
     const session = connectHttp2(store.endpoint ?? '').on('error', () => undefined);
-    onTestFinished(() => session.destroy());
+    onTestFinished(() => afterReading(() => session.destroy()));
     const watch = session.request({
       ':method': 'POST',
       ':path': '/etcdserverpb.Watch/Watch',

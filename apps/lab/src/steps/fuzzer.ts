@@ -9,7 +9,7 @@ import { connect } from 'node:http2';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@synod/core';
-import { encodeFrame, methods, prefixBytes } from '@synod/etcd-client/internal/wire';
+import { afterReading, encodeFrame, methods, prefixBytes } from '@synod/etcd-client/internal/wire';
 import { type Etcd, startEtcd } from '@synod/etcd-server';
 import { encodeControl, storeOf } from '@synod/etcd-server/internal';
 import { keyAt, kinds, putsFrom, type Request, revocation, sharedLease, varyChoices } from './requests.js';
@@ -65,7 +65,7 @@ export async function* fuzzSteps(options: FuzzOptions): AsyncGenerator<Finding> 
         const send = prepare(etcd, protocol, request);
         const { result, longestMs } = await measure(async () => {
           if (request.path !== 'watch') return await send().status;
-          watch?.destroy();
+          cancel(watch);
           watch = send().stream;
           return 'open';
         });
@@ -83,9 +83,13 @@ export async function* fuzzSteps(options: FuzzOptions): AsyncGenerator<Finding> 
       for await (const _ of etcd.client.keys('big/').watch({ from })) break;
     });
   } finally {
-    watch?.destroy();
+    cancel(watch);
     await etcd.close();
   }
+}
+
+function cancel(stream: Writable | undefined): void {
+  afterReading(() => stream?.destroy());
 }
 
 /** Writes the keys again if they were deleted, and returns the revision. */
@@ -142,7 +146,7 @@ function prepare({ endpoint }: Etcd, protocol: string, { method: name, path, mes
       httpRequest(`${endpoint}/v3/${path}`, { method: 'POST', agent: false }, (response) => {
         status = String(response.on('error', () => {}).resume().statusCode);
       });
-    stream.on('error', () => {}).on('close', () => session?.destroy());
+    stream.on('error', () => {}).on('close', () => afterReading(() => session?.destroy()));
     stream.end(body);
     return {
       stream,

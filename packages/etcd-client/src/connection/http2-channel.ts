@@ -3,6 +3,7 @@ import type * as http2 from 'node:http2';
 import { unescape as decodePercent } from 'node:querystring';
 import type { ConnectionOptions } from 'node:tls';
 import { describeThrown } from '@synod/core/toolkit';
+import { afterReading } from '../wire/after-reading.js';
 import { ByteQueue } from '../wire/byte-queue.js';
 import type { Channel, ChannelRequest, Exchange, Receiver } from '../wire/channel.js';
 import { prefixBytes } from '../wire/protobuf.js';
@@ -121,8 +122,7 @@ class Link {
   /** Takes a call, unless the connection is closing, full, or slow to connect. */
   tryAdd(call: Http2Call): boolean {
     const session = this.#session;
-    if (this.#streams >= streamsPerLinkMax) session.close();
-    if (session.closed || session.destroyed) return false;
+    if (session.closed || session.destroyed || this.#streams >= streamsPerLinkMax) return false;
     if (!this.isConnected && this.#silentTicks >= ticksUntil.impatient) return false;
     if (this.#streamsMax !== undefined && this.#calls.size >= this.#streamsMax) return false;
     if (this.#calls.add(call).size === 1) this.#timer.ref();
@@ -130,6 +130,7 @@ class Link {
     if (!this.isConnected) return true;
     this.#streams++;
     call.send(session);
+    if (this.#streams >= streamsPerLinkMax) this.retire();
     return true;
   }
 
@@ -142,8 +143,13 @@ class Link {
   destroy(problem: string, cause?: Error): void {
     clearInterval(this.#timer);
     this.#onDestroyed();
-    this.#session.destroy();
-    this.#disconnect.abort();
+    const disconnect = () => {
+      this.#session.destroy();
+      this.#disconnect.abort();
+    };
+    // A session that is still connecting has read no frame, and it must not report a connection after this.
+    if (this.isConnected) afterReading(disconnect);
+    else disconnect();
     for (const call of this.#calls) call.fail(problem, cause);
   }
 
@@ -151,8 +157,7 @@ class Link {
     this.#calls.delete(call);
     if (this.#calls.size > 0) return;
     this.#timer.unref();
-    // Deferred, because the call is still using its stream.
-    if (this.#isRetired) queueMicrotask(() => this.retire());
+    if (this.#isRetired) this.retire();
   };
 
   #tick(): void {
@@ -281,7 +286,10 @@ class Http2Call implements Exchange {
 
   /** Node frees a stream only when its data has been read. */
   #reset(): void {
-    this.#stream?.removeAllListeners('data').resume().close(loadHttp2().constants.NGHTTP2_CANCEL);
+    const stream = this.#stream;
+    if (stream === undefined) return;
+    stream.removeAllListeners('data').resume();
+    afterReading(() => stream.close(loadHttp2().constants.NGHTTP2_CANCEL));
   }
 }
 

@@ -12,6 +12,7 @@ export { changeSchedule, type ScheduleAction, schedulesOf } from '../jobs/schedu
 export { lateFromOf, recordFormat, scheduleKeys } from '../jobs/schedule-record.js';
 export { Timetable } from '../jobs/timetable.js';
 export { isLockKey, Prefix, readPages } from '../keys/ranges.js';
+export { afterReading } from './after-reading.js';
 export { ByteQueue } from './byte-queue.js';
 export type { Channel, ChannelRequest, Exchange, Receiver } from './channel.js';
 export type * from './messages.js';

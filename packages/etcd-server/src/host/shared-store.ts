@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { describeThrown, parseInteger, withoutUndefined } from '@synod/core/toolkit';
 import type { Client, CloseOptions } from '@synod/etcd-client';
-import { createClient, openChannels } from '@synod/etcd-client/internal/wire';
+import { afterReading, createClient, openChannels } from '@synod/etcd-client/internal/wire';
 import type { NodeSettings } from '@synod/node';
 import { warn } from '@synod/node/internal';
 import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '../embed-types.js';
@@ -141,8 +141,10 @@ async function stayConnected(host: string, port: number, signal: AbortSignal): P
   const { connect } = process.getBuiltinModule('node:http2');
   const session = connect('http://localhost', { createConnection: () => socket }).on('error', () => {});
   await once(socket, 'close', { signal }).catch(() => {});
-  session.destroy();
-  socket.destroy();
+  afterReading(() => {
+    session.destroy();
+    socket.destroy();
+  });
   return performance.now() - startMs;
 }
 

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { connect } from 'node:net';
-import { encode, status, type Wire } from '@synod/etcd-client/internal/wire';
+import { afterReading, encode, status, type Wire } from '@synod/etcd-client/internal/wire';
 import { eventually } from '@synod/testing/internal/processes';
 import { expect, test, vi } from 'vitest';
 import { codecOf, echo, framed, rawClient, serve, statusOf } from './stub-server.js';
@@ -81,7 +81,7 @@ test('a canceled request counts against the budget until its handler ends', asyn
   const range = framed(codecOf('KV/Range')[1]({ key: Buffer.alloc(6000) }));
   const streams = [1, 2].map(() => client.open('KV/Range').end(range));
   await eventually(() => expect(finishers).toHaveLength(2));
-  for (const stream of streams) stream.destroy(new Error('canceled'));
+  for (const stream of streams) afterReading(() => stream.destroy(new Error('canceled')));
   await eventually(() => expect(onCall).toHaveBeenCalledTimes(2));
   expect(await client.call('KV/Put', putOf(6000))).toBe(status.resourceExhausted);
   for (const finish of finishers) finish();
@@ -177,7 +177,7 @@ test('many streams on one connection work, and canceling them does not fail the 
   );
   for (const stream of streams) stream.write(framed());
   await Promise.all(streams.map((stream) => once(stream, 'data')));
-  for (const stream of streams) stream.destroy(new Error('canceled'));
+  for (const stream of streams) afterReading(() => stream.destroy(new Error('canceled')));
   await eventually(() => expect(onCall.mock.calls.length).toBe(streams.length));
   expect(await statusOf(remaining.end(framed()))).toBe(status.ok);
 });

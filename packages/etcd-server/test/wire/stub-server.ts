@@ -7,7 +7,13 @@ import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import * as grpc from '@grpc/grpc-js';
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
-import { type EtcdServices, files, type Message, methods } from '@synod/etcd-client/internal/wire';
+import {
+  afterReading,
+  type EtcdServices,
+  files,
+  type Message,
+  methods,
+} from '@synod/etcd-client/internal/wire';
 import { onTestFinished } from 'vitest';
 import { ClientProtocols, type ClientProtocolsOptions } from '../../src/wire/client-protocols.js';
 
@@ -97,7 +103,7 @@ export function codecOf(name: string) {
 /** Returns a client that sends arbitrary bytes to the services of `etcdserverpb`. */
 export function rawClient(url: string, options?: http2.SecureClientSessionOptions) {
   const session = http2.connect(url, options).on('error', () => {});
-  onTestFinished(() => session.destroy());
+  onTestFinished(() => afterReading(() => session.destroy()));
   const open = (name: string, headers: http2.OutgoingHttpHeaders = {}) =>
     session
       .request({
