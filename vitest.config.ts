@@ -1,39 +1,34 @@
 // Test configuration of the whole repository. Workspace packages resolve to their source, so unit tests need no build;
 // the other projects use the build output. .config/test.mjs says which projects belong to which group of `npm test`.
 // biome-ignore-all lint/suspicious/noUndeclaredEnvVars: Turborepo never caches tests.
-import { existsSync, readFileSync, statfsSync } from 'node:fs';
+import { readFileSync, statfsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { setFlagsFromString } from 'node:v8';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 const root = fileURLToPath(new URL('.', import.meta.url));
 const sourceFirst = ['@synod/source', 'module', 'node', 'development|production'];
-const never = ['**/node_modules/**', '**/dist/**', '**/coverage/**'];
-const wholePrograms = [
-  'apps/*/test/**/*.test.ts',
-  '{packages,apps}/*/test/**/*.e2e.test.ts',
-  'docs/test/**/*.test.ts',
+
+/** Set by `npm test -- --long`: runs the process tests with both engines, and those that take minutes. */
+const isLong = process.env.SYNOD_LONG !== undefined;
+/** Set by `npm test -- essentials`: reduces the process tests to the essential ones. */
+const isEssential = process.env.SYNOD_ESSENTIALS !== undefined;
+
+// The name and the folder of a file say when it runs. CONTRIBUTING.md has the table.
+const excluded = ['**/{node_modules,dist,coverage}/**', ...(isLong ? [] : ['**/*.long.test.ts'])];
+const unitFolders = ['{packages,apps}/*/src', 'packages/*/test'];
+const slow = unitFolders.map((folder) => `${folder}/**/*.slow.test.ts`);
+const simulations = [
+  'apps/lab/src/simulate/*/*.test.ts',
+  'packages/*/test/simulation/*.test.ts',
+  'docs/test/*.slow.test.ts',
 ];
+const wholePrograms = ['{apps/*,docs}/test/**/*.test.ts', 'packages/*/test/**/*.e2e{,.*}.test.ts'];
 /** One short path through each product. */
 const smoke = ['{packages,apps}/*/test/smoke{,.e2e}.test.ts'];
 /** The tests of real processes that every change must pass, in addition to the smoke tests. */
-const essentials = [
-  'apps/dashboard/test/demo.test.ts',
-  'apps/dashboard/test/real-cluster.test.ts',
-  'apps/cluster/test/backup.test.ts',
-  'apps/cluster/test/faults.test.ts',
-  'apps/etcd-tests/test/client/jobs.test.ts',
-  'apps/etcd-tests/test/etcd/etcdctl.test.ts',
-  'packages/etcd-server/test/embed.e2e.test.ts',
-  'packages/storage-wal/test/kill.e2e.test.ts',
-];
-const essentialsOnPaxos = ['apps/cluster/test/faults.test.ts'];
-const simulations = [
-  'apps/lab/src/simulate/*/*.test.ts',
-  'packages/raft/test/simulation/*.test.ts',
-  'docs/test/{raft-and-paxos,simulation-tables,where-to-change-what}.test.ts',
-];
+const essentials = ['{packages/*,apps/*,docs}/test/**/*.essential.test.ts'];
+
 /**
  * These files count fake timers or run all of them, so each needs a process of its own. In a shared process, a library
  * that an earlier file has used can still set timers.
@@ -49,40 +44,32 @@ const countingTimers = [
 ];
 /** Needs a process of its own too, because an example may leave a socket open. */
 const docstringExamples = 'docs/test/docstring-examples.test.ts';
+/** The attacks use all the processor time that they can get, so they run last and alone. */
+const attacks = 'apps/lab/test/attacks.long.test.ts';
 
-/** Set by `npm test -- --long`: runs the process tests with both engines, and those that take minutes. */
-const isLong = process.env.SYNOD_LONG !== undefined;
-/** Set by `npm test -- essentials`: reduces the process tests to the essential ones. */
-const isEssential = process.env.SYNOD_ESSENTIALS !== undefined;
-const attacks = 'apps/lab/test/attacks.test.ts';
-const notNow = isLong
-  ? []
-  : [
-      'apps/cluster/test/overwrites.test.ts',
-      'apps/lab/src/simulate/bugs/bug-search.test.ts',
-      'apps/etcd-tests/test/client/faults.test.ts',
-      'docs/test/frameworks.test.ts',
-      'packages/balancer/test/nginx.e2e.test.ts',
-    ];
+const essentialsOnPaxos = ['apps/cluster/test/faults.essential.test.ts'];
 const onBothEngines = isLong
   ? [
-      'apps/cluster/test/{cluster,faults,full-disks,graceful-stop,peer-port,recording,recovery,smoke,telemetry}.test.ts',
-      'apps/dashboard/test/{faults,members,real-cluster}.test.ts',
+      'apps/cluster/test/{cluster,faults.essential,full-disks,graceful-stop,peer-port,recording,recovery,smoke,telemetry}.test.ts',
+      'apps/dashboard/test/{faults,members,real-cluster.essential}.test.ts',
     ]
-  : ['apps/cluster/test/{faults,graceful-stop}.test.ts'];
+  : ['apps/cluster/test/{faults.essential,graceful-stop}.test.ts'];
 
 /** Tests provoke these warnings on purpose. Listeners of the event `warning` still get them. */
 const quiet = ['--disable-warning=SynodWarning', '--disable-warning=UNDICI-FETCH-patch'];
 /**
- * V8 expects a free core for its optimizing compiler, and code that runs for long. Here neither holds, and with the
- * defaults the compiler takes a quarter of all processor time. So it inlines less, and on Node.js 20, which has no
- * cheaper optimizing compiler, it starts later.
+ * Simulations allocate many short-lived objects, so they run faster with fewer garbage collections. And V8 expects a
+ * free core for its optimizing compiler, which otherwise takes a quarter of all processor time. So it inlines less, and
+ * on Node.js 20, which has no cheaper optimizing compiler, it starts later.
  */
-const lessCompiling = [
+const simulationFlags = [
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
   '--max-inlined-bytecode-size-cumulative=100',
   '--no-flush-bytecode',
   ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=400000'] : []),
 ];
+const propertyRunner = fileURLToPath(new URL('.config/property-runner.ts', import.meta.url));
 const buildFirst = fileURLToPath(new URL('.config/build-first.ts', import.meta.url));
 /** Settings of the projects that run within the test process. Their timeouts only catch tests that hang. */
 const inProcess = {
@@ -93,13 +80,7 @@ const inProcess = {
   // Test files share a process, because reloading and JIT-compiling the packages for each file would take longer than
   // running its tests.
   isolate: false,
-  execArgv: [
-    // Simulations allocate many short-lived objects, so they run faster with fewer garbage collections.
-    '--min-semi-space-size=64',
-    '--max-semi-space-size=64',
-    ...lessCompiling,
-    ...quiet,
-  ],
+  execArgv: quiet,
 };
 /** Settings of the projects that start processes: one file at a time, after all other tests, and on the disk. */
 const oneAtATime = {
@@ -143,14 +124,10 @@ class SlowFilesFirst extends BaseSequencer {
   }
 }
 
-for (const file of essentials)
-  if (!existsSync(root + file)) throw new Error(`the essential test ${file} does not exist: update the list`);
 // Loading additional certificates takes 100 ms in each process that a test starts. Only npm needs them, to reach its
 // registry through a proxy, so a test that installs packages gets their path under another name.
 process.env.SYNOD_REGISTRY_CA_CERTS ??= process.env.NODE_EXTRA_CA_CERTS ?? '';
 delete process.env.NODE_EXTRA_CA_CERTS;
-// For this process, which transforms every source file.
-setFlagsFromString('--no-turbo-inlining');
 
 export default defineConfig({
   root,
@@ -176,9 +153,19 @@ export default defineConfig({
         test: {
           name: 'unit',
           ...inProcess,
-          runner: fileURLToPath(new URL('.config/property-runner.ts', import.meta.url)),
-          include: ['{packages,apps}/*/src/**/*.test.{ts,tsx}', 'packages/*/test/**/*.test.ts'],
-          exclude: [...never, ...wholePrograms, ...simulations, ...countingTimers],
+          runner: propertyRunner,
+          include: unitFolders.map((folder) => `${folder}/**/*.test.{ts,tsx}`),
+          exclude: [...excluded, ...wholePrograms, ...simulations, ...slow, ...countingTimers],
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'unit-slow',
+          ...inProcess,
+          runner: propertyRunner,
+          include: slow,
+          exclude: [...excluded, ...wholePrograms, ...simulations],
         },
       },
       {
@@ -195,23 +182,24 @@ export default defineConfig({
         test: {
           name: 'simulations',
           ...inProcess,
+          execArgv: [...simulationFlags, ...quiet],
           root,
           globalSetup: buildFirst,
           server: { deps: { external: [/\/packages\/[\w-]+\/dist\//] } },
           // Fewer garbage collections in esbuild, which builds the planted bugs.
           env: { GOGC: '800' },
           include: simulations,
-          exclude: [...never, ...notNow],
+          exclude: excluded,
         },
       },
-      { extends: true, test: { name: 'smoke', ...oneAtATime, include: smoke, exclude: never } },
+      { extends: true, test: { name: 'smoke', ...oneAtATime, include: smoke, exclude: excluded } },
       {
         extends: true,
         test: {
           name: 'processes',
           ...processes,
           include: isEssential ? essentials : wholePrograms,
-          exclude: [...never, ...smoke, ...simulations, ...notNow, attacks, docstringExamples],
+          exclude: [...excluded, ...smoke, ...simulations, attacks, docstringExamples],
         },
       },
       {
@@ -224,13 +212,13 @@ export default defineConfig({
         },
       },
       {
-        // The attacks use all the processor time that they can get, so they run last and alone.
         extends: true,
         test: {
           name: 'processes-attacks',
           ...oneAtATime,
           sequence: { groupOrder: 3 },
-          include: isLong ? [attacks] : [],
+          include: [attacks],
+          exclude: excluded,
         },
       },
     ],

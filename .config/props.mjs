@@ -23,7 +23,7 @@ if (files.length === 0) {
 await setup();
 process.env.SYNOD_PROPERTY_RUNS = runs;
 if (values.seed !== undefined) process.env.SEED = values.seed;
-const vitest = ['exec', 'vitest', 'run', '--project', 'unit'];
+const vitest = ['exec', 'vitest', 'run', '--project=unit', '--project=unit-slow'];
 process.exitCode = await pnpm([...vitest, ...files]);
 
 function readArguments() {

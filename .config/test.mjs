@@ -1,4 +1,4 @@
-// `npm test`: installs the dependencies if necessary, builds everything, and runs the checks beside the tests. It prints
+// `npm test`: installs the dependencies if necessary, builds everything, and runs the chosen checks and tests. It prints
 // progress, and ends with the failures, the command that repeats each of them, and the totals.
 import * as fs from 'node:fs';
 import * as path from 'node:path';
@@ -13,13 +13,15 @@ const checks = {
   structure: '@synod/tools#check:structure',
   exports: '@synod/tools#check:exports',
   tidy: '@synod/tools#check:tidy',
+  seeds: '@synod/tools#check:seeds',
   simulation: '@synod/tools#check:simulation',
   release: '@synod/tools#check:release',
   docs: '@synod/docs#check:docs',
 };
 /** The projects of vitest.config.ts in each group of tests. */
 const groups = {
-  tests: ['unit*', 'simulations'],
+  tests: ['unit', 'unit-isolated'],
+  slow: ['unit-slow', 'simulations'],
   smoke: ['smoke'],
   essentials: ['processes', 'processes-paxos'],
   processes: ['processes*'],
@@ -27,31 +29,38 @@ const groups = {
 /** These groups pause and stop processes with signals, which Windows does not have. */
 const groupsWithSignals = ['essentials', 'processes'];
 const checksOfSource = ['types', 'lint', 'promises', 'structure', 'exports', 'tidy'];
-const quickChecks = [...checksOfSource, 'simulation'];
-const usualNames = [...quickChecks, 'tests', 'smoke'];
+const quickNames = ['tests', 'smoke', 'seeds'];
+/** What both --ci and --all add. */
+const thoroughNames = [...checksOfSource, 'slow', 'simulation', 'release', 'docs'];
 
 const usage = `Usage: npm test -- [NAMES] [--ci] [--all] [--long] [--force]
 
-Without names, runs the checks and tests that need only Node.js:
-  ${usualNames.join(', ')}
+Without names, builds and runs these, which need only Node.js:
+  tests       the quick tests of every package
+  smoke       one short path through each product, with real processes
+  seeds       36 simulator runs on each engine
 
 Other names:
-  essentials  the most important tests of real processes, one at a time
-  processes   all tests of real processes, browsers and other programs, and the check release
+  ${checksOfSource.join(', ')}
+              the checks of the source
+  slow        the slow tests, simulations and grids
+  simulation  500 simulator runs on each engine
   release     installs every package from a temporary registry and runs its examples
   docs        builds the documentation site
+  essentials  the most important tests of real processes, one at a time
+  processes   all tests of real processes, browsers and other programs, and the check release
 
 Options:
-  --ci        adds release, docs and essentials: what every change must pass
-  --all       adds release, docs and processes
-  --long      adds the tests that take minutes
+  --ci        adds all other names except processes: what every change must pass
+  --all       the same, with processes instead of essentials
+  --long      adds the tests that take minutes to the chosen groups; without names, also adds slow
   --force     ignores the cached results of builds and checks
 `;
 
 const startedAt = Date.now();
-const { names, options } = readArguments();
+const { names, options, isQuick } = readArguments();
 /** What has run so far. A failure is { title, command }, and `skipped` has the reason for each skipped test. */
-const outcome = { passed: 0, failures: [], skipped: [], logs: [] };
+const outcome = { passed: 0, failures: [], skipped: [] };
 /** Turbo reports a task again in each later run that depends on it. */
 const countedTasks = new Set();
 
@@ -65,10 +74,12 @@ for (const [signal, code] of Object.entries({ SIGHUP: 129, SIGINT: 130, SIGTERM:
     interruptedCode = code;
   });
 
-if (names.every((name) => checksOfSource.includes(name)) || (await runTasks('build', ['build']))) {
-  // The checks have no deadlines, so they use the time in which the tests wait for timers and sockets.
-  const checking = runChecks(quickChecks, { lowPriority: true });
-  for (const group of ['tests', 'smoke']) await runTests(group);
+await runChecks(checksOfSource);
+const needsBuild = names.some((name) => !checksOfSource.includes(name));
+if (needsBuild && (await runTasks('build', ['build']))) {
+  // The simulator has no deadlines, so it uses the time in which the tests wait for timers and sockets.
+  const checking = runChecks(['seeds', 'simulation'], { lowPriority: true });
+  for (const group of ['tests', 'smoke', 'slow']) await runTests(group);
   await checking;
   await runChecks(['release', 'docs']);
   for (const group of ['essentials', 'processes']) await runTests(group);
@@ -91,11 +102,13 @@ function readArguments() {
     }
     const unknown = positionals.find((name) => !known.includes(name));
     if (unknown !== undefined) throw new Error(`there is no check or group of tests called ${unknown}`);
-    const chosen = positionals.length > 0 ? positionals : [...usualNames];
-    if (values.all) chosen.push('docs', 'processes');
-    else if (values.ci) chosen.push('docs', 'release', 'essentials');
+    const hasNames = positionals.length > 0;
+    const chosen = hasNames ? positionals : [...quickNames];
+    if (values.all) chosen.push(...thoroughNames, 'processes');
+    else if (values.ci) chosen.push(...thoroughNames, 'essentials');
+    else if (values.long && !hasNames) chosen.push('slow');
     if (chosen.includes('processes')) chosen.push('release');
-    return { names: chosen, options: values };
+    return { names: chosen, options: values, isQuick: !hasNames && !chosen.includes('slow') };
   } catch (error) {
     say(`${error.message}\n\n${usage}`);
     process.exit(2);
@@ -108,7 +121,7 @@ async function runChecks(candidates, settings) {
   if (chosen.length > 0) await runTasks(chosen.join(', '), tasks, settings);
 }
 
-/** Runs tasks with turbo, and returns whether all passed. The output of those that fail is kept for the report. */
+/** Runs tasks with turbo, and returns whether all passed. Prints the output of those that fail. */
 async function runTasks(label, tasks, settings) {
   const summaries = path.join(root, '.turbo', 'runs');
   fs.rmSync(summaries, { recursive: true, force: true });
@@ -127,7 +140,7 @@ async function runTasks(label, tasks, settings) {
   const failed = ran.filter(({ execution }) => execution.exitCode !== 0);
   outcome.passed += ran.length - failed.length;
   outcome.failures.push(...failed.map(failureOfTask));
-  if (code !== 0) outcome.logs.push(output);
+  if (code !== 0) console.log(`\n${output.trim()}\n`);
   if (code !== 0 && failed.length === 0)
     outcome.failures.push({ title: `turbo, with exit code ${code}`, command: 'npm test -- --force' });
   const cached = ran.filter(({ cache }) => cache?.status === 'HIT').length;
@@ -202,11 +215,14 @@ function progress(text) {
 }
 
 function report() {
-  const { passed, failures, skipped, logs } = outcome;
-  for (const log of logs) console.log(`\n${log.trim()}`);
+  const { passed, failures, skipped } = outcome;
   console.log();
   for (const reason of new Set(skipped))
     console.log(`skipped ${skipped.filter((each) => each === reason).length}: ${reason}`);
+  if (isQuick)
+    console.log(
+      'left out: slow tests and simulations, checks of source, docs and release, essential process tests. Run them with: npm test -- --ci',
+    );
   for (const { title, command } of failures) console.log(`FAILED: ${title}\n  repeat with: ${command}`);
   console.log(`${passed} passed, ${failures.length} failed`);
   process.exitCode = failures.length > 0 ? 1 : 0;

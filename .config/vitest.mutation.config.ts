@@ -43,7 +43,7 @@ export default defineConfig({
       '**/node_modules/**',
       // Slow tests, and one that only compares documents.
       '**/test/simulation/**',
-      '**/{*.e2e,election-time,fingerprint.prop,goodput,grid,features-page}.test.ts',
+      '**/{*.e2e,*.slow,*.essential,*.long,fingerprint.prop,features-page}.test.ts',
     ],
     isolate: false,
     restoreMocks: true,

@@ -1,4 +1,4 @@
-// A process of jobs.test.ts. It prints what it does as lines of JSON.
+// A process of jobs.essential.test.ts. It prints what it does as lines of JSON.
 import { writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@synod/etcd-client';
