@@ -14,6 +14,7 @@ import {
   votersOf,
   writeMembership,
 } from './membership.js';
+import { MajorityQuorum } from './quorum.js';
 
 function encode(membership: Membership): Uint8Array {
   const writer = new ByteWriter();
@@ -30,6 +31,18 @@ describe('a membership', () => {
     const { members } = createMembership(['n2', 'n1']);
     expect(members).toEqual([member('n2', 1), member('n1', 2)]);
     expect(votersOf(createMembership(['n2', 'n1']))).toEqual(['n2', 'n1']);
+  });
+
+  it.each<[string, (membership: Membership) => unknown]>([
+    ['MajorityQuorum', (membership) => new MajorityQuorum(membership)],
+    ['votersOf', votersOf],
+    ['nextOrdinal', nextOrdinal],
+    ['nextMembership', (membership) => nextMembership(membership, [member('n1', 1)])],
+    ['sameMembership', (membership) => sameMembership(createMembership(['n1']), membership)],
+  ])('%s refuses a list of ids, and says what to pass', (_, use) => {
+    const call = () => use(['n1'] as never);
+    expect(call).toThrow(InvalidArgumentError);
+    expect(call).toThrow('createMembership(ids)');
   });
 
   it('validation rejects an empty or malformed member list', () => {

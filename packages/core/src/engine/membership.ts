@@ -70,7 +70,7 @@ export function createMembership(voters: readonly NodeId[]): Membership {
 
 /** Returns the ids of the voters, in the order of the members. */
 export function votersOf(membership: Membership): readonly NodeId[] {
-  parseObject(membership, 'membership');
+  parseMembership(membership, 'membership');
   return membership.members.filter((member) => member.role === 'voter').map((member) => member.id);
 }
 
@@ -82,7 +82,7 @@ export function votersOf(membership: Membership): readonly NodeId[] {
  * @throws {@link InvalidArgumentError} when all ordinals are used up.
  */
 export function nextOrdinal(membership: Membership): number {
-  const ordinal = greatestOrdinal(membership) + 1;
+  const ordinal = greatestOrdinal(parseMembership(membership, 'membership')) + 1;
   if (ordinal <= membersMax) return ordinal;
   throw new InvalidArgumentError(
     `the group has had ${membersMax} members, so no ordinal is left for a new one: copy its state to a new group`,
@@ -105,7 +105,7 @@ export function nextOrdinal(membership: Membership): number {
  * ```
  */
 export function nextMembership(present: Membership, members: readonly Member[]): Membership {
-  parseObject(present, 'present');
+  parseMembership(present, 'present');
   parseArray(members, 'members');
   const next = {
     members: [...members].sort((left, right) => left.ordinal - right.ordinal),
@@ -116,12 +116,23 @@ export function nextMembership(present: Membership, members: readonly Member[]):
   return checkMembership(greatestOrdinal(next) >= ordinalMax ? next : { ...next, ordinalMax });
 }
 
+/** Checks only the outer form, which is cheap enough for every call. A list of ids is the usual mistake. */
+function parseMembership(value: Membership, subject: string): Membership {
+  const { members, outgoingVoters } = parseObject(value, subject);
+  if (Array.isArray(members) && Array.isArray(outgoingVoters)) return value;
+  throw new InvalidArgumentError(
+    `${subject} is ${describeValue(value)}: it must have the arrays members and outgoingVoters. Make one with createMembership(ids)`,
+  );
+}
+
 function greatestOrdinal({ members, ordinalMax = 0 }: Membership): number {
   return Math.max(ordinalMax, ...members.map(({ ordinal }) => ordinal));
 }
 
 /** Returns whether two memberships are equal. */
 export function sameMembership(left: Membership, right: Membership): boolean {
+  parseMembership(left, 'left');
+  parseMembership(right, 'right');
   return (
     left.members.length === right.members.length &&
     left.outgoingVoters.length === right.outgoingVoters.length &&

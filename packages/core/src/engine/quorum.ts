@@ -3,7 +3,6 @@
  * decision needs a majority of the voters and, during joint consensus, also a majority of the outgoing voters (Raft
  * §6).
  */
-import { parseObject } from '../checks/arguments.js';
 import type { LogIndex, NodeId } from '../ids.js';
 import { type Membership, votersOf } from './membership.js';
 
@@ -35,7 +34,6 @@ export class MajorityQuorum {
 
   /** @param membership - The membership in effect. */
   constructor(membership: Membership) {
-    parseObject(membership, 'membership');
     const incoming = votersOf(membership);
     this.configurations =
       membership.outgoingVoters.length === 0 ? [incoming] : [incoming, membership.outgoingVoters];
