@@ -185,7 +185,7 @@ it('mistakes in the declaration are refused at once', async () => {
   class Service {
     run(): void {}
   }
-  expect(() => typedCalls(a.transport, new Service())).toThrow('plain object of functions');
+  expect(() => typedCalls(a.transport, new Service())).toThrow(/plain object of functions.*bind\(instance\)/);
   // @ts-expect-error A method must be a function.
   expect(() => typedCalls(a.transport, { run: 7 })).toThrow('methods.run');
   // @ts-expect-error A refusal needs a code.
