@@ -21,10 +21,6 @@ export class SlotRanges {
     this.#ranges = visit(this.#ranges);
   }
 
-  get ranges(): readonly SlotRange[] {
-    return this.#ranges;
-  }
-
   /** Adds a range of slots. Adjacent and overlapping ranges are merged. */
   add(from: LogIndex, through: LogIndex): void {
     const last = this.#ranges[this.#ranges.length - 1];
