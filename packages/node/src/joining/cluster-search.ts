@@ -260,6 +260,8 @@ export class ClusterSearch {
       return await platform.network?.askToJoin(this.#addressOf(member), { type, ...sender }, ended);
     } catch (error) {
       if (ended.aborted) return undefined;
+      // Another node has joined at the same time. The next survey repeats the request, so there is nothing to report.
+      if (isSynodError(error) && error.code === 'CONFLICT') return undefined;
       if (isSynodError(error) && error.code === 'INCARNATION_LOST')
         incarnations.refusedBy(member, { code: error.code, reason: error.message });
       else this.#wait([member], `${id} cannot join through ${member}: ${describeThrown(error)}`);

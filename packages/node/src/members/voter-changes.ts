@@ -127,6 +127,8 @@ export class VoterChanges {
       return reason === undefined ? isCommitting : { waitsFor: this.#lagging(list), reason };
     } catch (error) {
       if (!isSynodError(error)) throw error;
+      // The request of another node has changed the members while the statements were collected.
+      if (error.code === 'CONFLICT') return isCommitting;
       return { waitsFor: [], reason: error.message };
     }
   }

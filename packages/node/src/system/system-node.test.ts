@@ -1,8 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
-import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { openNode } from '../index.js';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { ConflictError } from '../contracts/errors.js';
+import { type NodeEvent, openNode } from '../index.js';
+import { MemberService } from '../members/member-service.js';
 import { openSystemNode, openSystemPlatform } from '../system.js';
 
 afterAll(cleanUp);
@@ -87,6 +89,28 @@ it('refuses the directory of another cluster or machine, and releases it', async
     'orders',
   );
   await (await openSystemNode(options)).close();
+});
+
+it('repeats a step of growing that another change has overtaken, and does not report it', async () => {
+  const port = await reservePorts(2);
+  const peers = { n1: `ws://127.0.0.1:${port}`, n2: `ws://127.0.0.1:${port + 1}` };
+  const options = await optionsOf('n1');
+  const alone = await openSystemNode({ ...options, peers: { n1: peers.n1 } });
+  await alone.ready();
+  await alone.close();
+
+  const conflict = new ConflictError('read the membership again');
+  const reasons: string[] = [];
+  const onEvent = ({ event }: NodeEvent) => event.type === 'wantedVotersWait' && reasons.push(event.reason);
+  const first = await openSystemNode({ ...options, peers, onEvent });
+  onTestFinished(() => first.stop());
+  await first.ready();
+  vi.spyOn(MemberService.prototype, 'execute').mockRejectedValueOnce(conflict);
+  vi.spyOn(MemberService.prototype, 'setVoters').mockRejectedValueOnce(conflict);
+  const second = await openSystemNode({ ...(await optionsOf('n2')), peers, onEvent });
+  onTestFinished(() => second.stop());
+  await expect.poll(() => second.status().wantedVoters?.state).toBe('done');
+  expect(reasons.join('\n')).not.toContain(conflict.message);
 });
 
 it('grows by a node that openNode opens with the same peers', async () => {
