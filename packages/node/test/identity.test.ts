@@ -18,6 +18,7 @@ describe.each(engineNames)('a storage written by %s', (engine) => {
         code: 'IDENTITY_MISMATCH',
         recorded: id,
         given: 'n1, n2, n3',
+        message: expect.stringMatching(/^peers is n1, n2, n3, but/),
       });
     }
   });
@@ -32,7 +33,7 @@ describe.each(engineNames)('a storage written by %s', (engine) => {
         code: 'IDENTITY_MISMATCH',
         recorded: 'n1, n2, n3',
       });
-    await expect(nodes.start('n1', { founders: ['n1', 'n1'] })).rejects.toThrow(/founders is n1, n1/);
+    await expect(nodes.start('n1', { founders: ['n1', 'n1'] })).rejects.toThrow(/peers is n1, n1/);
     const again = await nodes.start('n1', { founders: ['n3', 'n1', 'n2'] });
     await again.node.admitted;
     await stop([again]);

@@ -203,11 +203,11 @@ export class StateDivergedError extends SynodError {
 }
 
 /** An option whose configured value must match the value recorded in the node's storage. */
-export type IdentityOption = 'id' | 'founders' | 'cluster' | 'engine' | 'machine.settings';
+export type IdentityOption = 'id' | 'peers' | 'cluster' | 'engine' | 'machine.settings';
 
 const identityRemedies: Readonly<Record<IdentityOption, string>> = {
   id: 'use the storage of this node: the storages of two nodes may have been swapped, or one was copied',
-  founders: 'list the recorded members as the peers, and change them with node.members',
+  peers: 'list the recorded members as the peers, and change them with node.members',
   cluster: 'use the recorded cluster name, or a storage that belongs to the other cluster',
   engine: 'use the recorded engine. A log can only be read by the engine that wrote it',
   'machine.settings':

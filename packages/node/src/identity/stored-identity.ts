@@ -47,7 +47,7 @@ export function nodeIdentityOf(
   if (recorded.cluster !== undefined && cluster !== undefined && cluster !== recorded.cluster)
     throw new IdentityMismatchError('cluster', recorded.cluster, cluster);
   if (listOf(founders) !== listOf(recorded.founders))
-    throw new IdentityMismatchError('founders', listOf(recorded.founders), listOf(founders));
+    throw new IdentityMismatchError('peers', listOf(recorded.founders), listOf(founders));
   return { ...identity, epoch: recorded.epoch ?? foundedEpoch };
 }
 

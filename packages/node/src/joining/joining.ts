@@ -43,9 +43,7 @@ export async function joinCluster(
   const { id, join = '', joinNeedsAdd, platform } = options;
   const { network, clock } = platform;
   if (network === undefined)
-    throw new InvalidArgumentError(
-      'join needs a platform with addresses: pass founders, and call members.add',
-    );
+    throw new InvalidArgumentError('join needs a platform with addresses: pass peers, and call members.add');
   const request = requestOf(options, engine, addresses, running);
   for (const endMs = clock.now() + joinMs; ; ) {
     (running?.ended ?? signal)?.throwIfAborted();

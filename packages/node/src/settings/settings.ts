@@ -128,6 +128,11 @@ function checkNames(options: object, others: readonly string[], settings: readon
   const known = [...others, ...settings];
   for (const [name, value] of Object.entries(parseObject(options, 'options'))) {
     if (known.includes(name)) continue;
+    if (name === 'directory')
+      throw new InvalidArgumentError(
+        '"directory" in options is not known: for a node with a directory, use openSystemNode instead of openNode, ' +
+          'embed instead of startEtcd, or open instead of openCluster',
+      );
     const nested = Object.keys(typeof value === 'object' ? (value ?? {}) : {}).find((key) =>
       settings.includes(key),
     );
