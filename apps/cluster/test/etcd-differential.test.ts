@@ -135,7 +135,10 @@ async function call(
   body: object,
 ): Promise<{ readonly header?: { readonly revision?: string } }> {
   const [line] = await once(await post(url, path, body), 'line');
-  return JSON.parse(line, (field, content) =>
+  const response = JSON.parse(line, (field, content) =>
     ['cluster_id', 'member_id', 'raft_term'].includes(field) ? undefined : content,
   );
+  // Like Synod, etcd 3.4 repeats `message` as `error`. Debian's etcd 3.5 does not.
+  if (response.error === response.message) delete response.error;
+  return response;
 }

@@ -156,7 +156,7 @@ async function snapshot(): Promise<void> {
   endpoints = endpoints.slice(0, 1);
   const revision = await revisionOf('put saved yes');
   expect(await run(`snapshot save ${file}`)).toContain(`Snapshot saved at ${file}`);
-  expect(JSON.parse(await run(`snapshot status ${file} -w json`))).toMatchObject({ revision });
+  expect(JSON.parse(await start(`snapshot status ${file} -w json`).result())).toMatchObject({ revision });
   const restored = await EtcdCluster.start(cluster.kind, {
     size: 1,
     flags: cluster.kind === 'etcd' ? [] : ['--keep-revisions'],
