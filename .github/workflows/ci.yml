@@ -13,8 +13,8 @@ concurrency:
 
 jobs:
   test:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
@@ -29,10 +29,10 @@ jobs:
       - run: sudo .ci/system-libraries
       - run: .ci/run
 
-  # The two commands of the README. Tests that need Linux or POSIX skip themselves.
+  # The two commands of the README, and the slow tests. Tests that need Linux or POSIX skip themselves.
   other-systems:
     runs-on: ${{ matrix.system }}
-    timeout-minutes: 30
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
@@ -49,3 +49,4 @@ jobs:
           node-version: ${{ matrix.node }}
       - run: npm run demo -- --smoke
       - run: npm test
+      - run: npm test -- slow simulation

@@ -10,8 +10,8 @@ permissions:
 
 jobs:
   test:
-    runs-on: ubuntu-latest
-    timeout-minutes: 180
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
     strategy:
       fail-fast: false
       matrix:
@@ -24,8 +24,8 @@ jobs:
       - run: sudo .ci/system-libraries --long
       - run: npm test -- --all --long
   simulate:
-    runs-on: ubuntu-latest
-    timeout-minutes: 120
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -37,3 +37,4 @@ jobs:
       - run: npm run sim -- --node --seeds 1..300
       - run: npm run sim -- --apps --seeds 1..300
       - run: npm run sim -- --deploys --seeds 1..300
+      - run: npm run sim -- --apps --bugs

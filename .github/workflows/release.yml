@@ -12,8 +12,8 @@ concurrency: release
 
 jobs:
   upgrade:
-    runs-on: ubuntu-latest
-    timeout-minutes: 15
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
         with:
@@ -30,8 +30,8 @@ jobs:
 
   release:
     needs: upgrade
-    runs-on: ubuntu-latest
-    timeout-minutes: 180
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
     permissions:
       contents: write
       pull-requests: write
@@ -68,8 +68,8 @@ jobs:
   # Builds at every push, so that a broken Dockerfile is noticed before a release.
   image:
     needs: release
-    runs-on: ubuntu-latest
-    timeout-minutes: 20
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
       - run: docker build --file apps/cluster/deploy/Dockerfile --tag synod .
@@ -90,8 +90,8 @@ jobs:
   site:
     needs: release
     if: needs.release.outputs.tags != ''
-    runs-on: ubuntu-latest
-    timeout-minutes: 20
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
     permissions:
       contents: read
       pages: write
