@@ -1,3 +1,4 @@
+import { createMembership } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { type IdentityMessage, readIdentityMessage } from './identity-messages.js';
 import { PeerIdentities } from './peer-identities.js';
@@ -16,7 +17,7 @@ function identities(voters = founders, payloadBytesMax = 1000) {
   const deps = {
     id: 'n1',
     transport: { payloadBytesMax, send },
-    driver: { members: { membership: { members: voters.map((id) => ({ id, role: 'voter' })) }, index: 0 } },
+    driver: { members: { membership: createMembership(voters), index: 0 } },
     writeCounts: {
       processId: 1,
       disowned: [],

@@ -14,7 +14,7 @@ it("a peer that connects does not postpone the campaign after the leader's death
     lifecycle: { state: 'running' },
     driver: {
       leader: 'a' as string | undefined,
-      status: () => ({ term: 1, membership: { members } }),
+      status: () => ({ term: 1, membership: { members, outgoingVoters: [] } }),
       step: () => (deps.driver.leader = undefined),
     },
     calls: { campaign: vi.fn() },
