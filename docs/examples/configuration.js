@@ -3,7 +3,6 @@ import { embed } from 'synod';
 import { z } from 'zod';
 
 const store = await embed({ id: 'n1', directory: 'data/configuration' });
-store.failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
 const { client } = store;
 
 const limits = client.keys('limits/', z.object({ perMinute: z.number().int().positive() }));

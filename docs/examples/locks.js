@@ -3,7 +3,6 @@ import { setTimeout } from 'node:timers/promises';
 import { embed } from 'synod';
 
 const store = await embed({ id: 'n1', directory: 'data/locks' });
-store.failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
 const { client } = store;
 // #endregion open
 

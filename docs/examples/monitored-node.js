@@ -13,8 +13,6 @@ const node = await open({
   token: PEER_TOKEN,
   monitoring: { url: `http://127.0.0.1:${PORT}/ops`, record: { directory: `${DATA}/recordings` } },
 });
-// A diverged node must keep running, because the cluster may need its vote.
-node.failed.catch(({ code }) => code === 'STATE_DIVERGED' || setImmediate(() => process.exit(1)));
 const operate = await node.requestHandler({ token: OPS_TOKEN });
 
 const pending = new Set();

@@ -5,8 +5,7 @@ const { ID: id = 'n1', DATA = 'data/move', PEERS = '{}', PORT = '0', OPS_TOKEN }
 const serve = { port: Number(PORT), operatorToken: OPS_TOKEN };
 const peers = JSON.parse(PEERS);
 
-const { client, failed, close } = await synod.embed({ id, directory: `${DATA}/${id}`, peers, serve });
-failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
+const { client, close } = await synod.embed({ id, directory: `${DATA}/${id}`, peers, serve });
 process.once('SIGTERM', () => void close({ timeoutMs: 25_000 }));
 
 await client.register('api', { address: `${id}.example.com:8080` }, { ttlMs: 3000, timeoutMs: 60_000 });

@@ -15,7 +15,6 @@ const store = await embed({
   ...(values.port && { address: `ws://127.0.0.1:${values.port}` }),
   ...(values.join && { join: `ws://127.0.0.1:${values.join}` }),
 });
-store.failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
 for (const signal of ['SIGINT', 'SIGTERM'])
   process.once(signal, () => void store.close({ timeoutMs: 25_000 }).finally(() => process.exit()));
 

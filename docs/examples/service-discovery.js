@@ -6,8 +6,7 @@ import { embed } from 'synod';
 const [id, port] = process.argv.slice(2);
 const peers = { n1: 'ws://127.0.0.1:7131', n2: 'ws://127.0.0.1:7132', n3: 'ws://127.0.0.1:7133' };
 const server = createServer((_, response) => response.end(`hello from ${id}`)).listen(port, '127.0.0.1');
-const { client, failed, close } = await embed({ id, directory: `data/discovery/${id}`, peers });
-failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
+const { client, close } = await embed({ id, directory: `data/discovery/${id}`, peers });
 process.once('SIGTERM', () => void close().then(() => server.close(() => process.exit())));
 await client.register('api', { address: `127.0.0.1:${port}` }, { timeoutMs: 120_000 });
 

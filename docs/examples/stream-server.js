@@ -6,8 +6,6 @@ import { consume, produce } from './stream-workers.js';
 const id = process.argv[2] ?? 'n1';
 const peers = { n1: 'ws://127.0.0.1:7171', n2: 'ws://127.0.0.1:7172', n3: 'ws://127.0.0.1:7173' };
 const node = await open({ machine: stream, id, directory: `data/stream/${id}`, peers });
-// A diverged node must keep running, because the cluster may need its vote.
-node.failed.catch(({ code }) => code === 'STATE_DIVERGED' || setImmediate(() => process.exit(1)));
 const stopping = new AbortController();
 const { signal } = stopping;
 for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => stopping.abort());

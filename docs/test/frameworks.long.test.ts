@@ -56,6 +56,12 @@ it('NestJS: a request that is under way at SIGTERM can still use the store', asy
   expect(server.stderr).toBe('');
 });
 
+it('NestJS: the process ends when its node fails', async () => {
+  const server = start('nestjs', 'node main.js', { ID: 'failing', PORT: '0' });
+  await server.printed('invoices for');
+  await expectEndAfterFailure(server, 'nestjs/data/nest/failing');
+});
+
 it('NestJS: three instances run each occurrence once through a rolling restart', async () => {
   const ids = ['n1', 'n2', 'n3'];
   const port = await reservePorts(3);
@@ -72,16 +78,19 @@ it('NestJS: three instances run each occurrence once through a rolling restart',
   }
 });
 
-it('Fastify: a route triggers the job, and another shows its outcome', async () => {
+it('Fastify: a route triggers the job, another shows its outcome, and a failed node ends the process', async () => {
   const PORT = String(await reservePorts());
   const server = start('fastify', 'node server.js', { PORT });
   const url = `http://localhost:${PORT}/invoices`;
   await eventually(() => fetch(url, { method: 'POST' }));
   await expectAnswer(url, '"outcome":"succeeded"');
   expect(await server.stop('SIGTERM')).toMatchObject({ code: 0, stderr: '' });
+  server.start();
+  await expectAnswer(url, '"outcome":"succeeded"');
+  await expectEndAfterFailure(server, 'fastify/data/fastify/n1');
 });
 
-it('Next.js: builds without a store, serves, and survives a hot reload', async () => {
+it('Next.js: builds without a store, serves, ends when its node fails, and survives a hot reload', async () => {
   await start('nextjs', 'next build').result();
   expect(fs.existsSync(join(root, 'nextjs/data'))).toBe(false);
   for (const mode of ['start', 'dev']) {
@@ -96,6 +105,7 @@ it('Next.js: builds without a store, serves, and survives a hot reload', async (
       await expectAnswer(url, 'dark');
     }
     await expectMoreRuns(() => server.stdout);
+    if (mode === 'start') await expectEndAfterFailure(server, 'nextjs/data/next');
     await killSubprocesses();
   }
 });
@@ -151,6 +161,12 @@ function start(example: string, command: string, variables: Record<string, strin
 
 function expectAnswer(url: string, text: string): Promise<void> {
   return eventually(async () => expect(await (await fetch(url)).text()).toContain(text));
+}
+
+/** Makes the node fail, by deleting its directory. */
+async function expectEndAfterFailure(server: Subprocess, directory: string): Promise<void> {
+  fs.rmSync(join(root, directory), { recursive: true, maxRetries: 5 });
+  expect(await server.ended).toMatchObject({ code: 1, stderr: expect.stringContaining('has stopped') });
 }
 
 /** Waits for a run that is not yet due, and expects that each second so far has had exactly one. */

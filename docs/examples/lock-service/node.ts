@@ -5,8 +5,6 @@ import { locks } from './locks.ts';
 const [id = 'n1'] = process.argv.slice(2);
 const peers = { n1: 'ws://127.0.0.1:7141', n2: 'ws://127.0.0.1:7142', n3: 'ws://127.0.0.1:7143' };
 const node = await open({ machine: locks, id, directory: `data/lock-service/${id}`, peers });
-// A warning says why a node has failed. One whose state has diverged still votes, so it must keep running.
-node.failed.catch(({ code }) => code === 'STATE_DIVERGED' || setImmediate(() => process.exit(1)));
 const stopping = new AbortController();
 process.once('SIGTERM', () => stopping.abort());
 const report = (error: Error) => console.error(error.message);

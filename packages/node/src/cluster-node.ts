@@ -41,7 +41,13 @@ export interface ClusterNode<Result> {
   readonly appliedIndex: LogIndex;
   /** Lists and changes the members, and transfers the leadership. */
   readonly members: NodeMembers;
-  /** Never resolves. Rejects when the node can no longer take part, for example because its disk has failed. */
+  /**
+   * Never resolves. Rejects when this node has stopped for good, for example because its disk has failed. A node whose
+   * state has diverged still votes, so it does not reject.
+   *
+   * With `openSystemNode`, a rejection that you do not handle ends the process, unless you have called `close` or `stop`.
+   * With {@link openNode}, it never does.
+   */
   readonly failed: Promise<never>;
 
   /** Waits until this node has caught up with a leader, by default without a time limit. Rejects when it is closed or has failed. */

@@ -12,6 +12,7 @@ import {
   type LogIndex,
   type Membership,
   type NodeId,
+  type SynodError,
 } from '@synod/core';
 import {
   BytePool,
@@ -81,6 +82,7 @@ export class InternalNode<Result> implements ClusterNode<Result> {
   readonly peers: PeerCalls;
   /** Resolves when enough peers have recorded the disk of this node for it to take part. Rejects if it ends before. */
   readonly admitted: Promise<void>;
+  /** Belongs to the application. Synod's own code uses {@link InternalNode.onFailure}. */
   readonly failed: Promise<never>;
   /** Aborted at the moment at which the node fails or is stopped. Its reason is the SynodError that says why. */
   readonly ended: AbortSignal;
@@ -121,7 +123,7 @@ export class InternalNode<Result> implements ClusterNode<Result> {
     this.platform = platform;
     this.peers = peers;
     this.admitted = incarnations.admitted;
-    this.failed = lifecycle.failed;
+    this.failed = options.failed ?? lifecycle.failed;
     this.ended = lifecycle.ended;
     this.#loop = loop;
     this.#parts = loop.parts;
@@ -443,9 +445,15 @@ export class InternalNode<Result> implements ClusterNode<Result> {
     return this.#loop.events.subscribe(listener, 'progress');
   }
 
+  /** Calls a function after the node has failed. Unlike a handler of `failed`, it does not keep the process alive. */
+  onFailure(listener: (error: SynodError) => void): void {
+    this.#parts.lifecycle.failed.catch(listener);
+  }
+
   async close(options: CloseOptions = {}): Promise<void> {
     const { drain, ...limit } = parseKnown(options, 'options', ['drain', 'timeoutMs', 'signal']);
     const { timeoutMs = closingMsDefault } = parseCallOptions(limit);
+    this.failed.catch(() => undefined);
     const { clock } = this.platform;
     const endMs = clock.now() + drainingMsOf(timeoutMs);
     const finishWrites = () => this.#openWrites.drain(clock, endMs, this.ended);
@@ -457,6 +465,7 @@ export class InternalNode<Result> implements ClusterNode<Result> {
 
   async stop(options: Omit<CloseOptions, 'drain'> = {}): Promise<void> {
     parseCallOptions(options);
+    this.failed.catch(() => undefined);
     await this.#awaitClosed(this.#stop(0), options);
   }
 

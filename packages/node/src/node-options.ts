@@ -137,6 +137,8 @@ export interface InternalNodeOptions<Result> extends Omit<NodeOptions<Result>, '
   readonly initialMembers?: KnownMembers | undefined;
   /** Whether a node can join through this one only after `members.add` has added it, as in etcd. Default `false`. */
   readonly joinNeedsAdd?: boolean | undefined;
+  /** The node's promise `failed`, from `reportFailure`. Default: one that never ends the process. */
+  readonly failed?: Promise<never> | undefined;
   /** Ticks and an engine, for simulations. */
   readonly tuning?: NodeTuning | undefined;
   /**
@@ -170,6 +172,7 @@ const optionNames: readonly (keyof InternalNodeOptions<unknown>)[] = [
   'initialMembers',
   'joinNeedsAdd',
   'limits',
+  'failed',
   'tuning',
   'evaluate',
   'wrapEngine',

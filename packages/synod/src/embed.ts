@@ -11,6 +11,8 @@ const loadStore = () => loadCode('the store', () => import('@synod/etcd-server/i
  * discovery. Without `peers` or `join`, it is a cluster of one. The node becomes active as soon as it has connected to
  * enough peers; calls wait until then. {@link connect} returns the same client for a separate store or for etcd.
  *
+ * If the node fails, the process ends, unless you handle the store's `failed`.
+ *
  * While the store is open, another call with equal options returns it again, so the call survives a hot reload. The functions
  * among the options remain those of the first call.
  *
@@ -23,7 +25,6 @@ const loadStore = () => loadCode('the store', () => import('@synod/etcd-server/i
  * ```ts
  * const peers = { n1: 'ws://10.0.0.1:7000', n2: 'ws://10.0.0.2:7000', n3: 'ws://10.0.0.3:7000' };
  * await using store = await embed({ id: 'n1', directory: 'data', peers, token: process.env.SYNOD_TOKEN });
- * store.failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
  * await store.client.lead('scheduler', ({ signal, token }) => runJobs(signal, token));
  * ```
  */

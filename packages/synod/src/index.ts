@@ -8,8 +8,7 @@
  * ```ts
  * import { embed } from 'synod';
  *
- * const { client, failed, close } = await embed({ id: 'n1', directory: 'data', peers, token });
- * failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
+ * const { client, close } = await embed({ id: 'n1', directory: 'data', peers, token });
  * process.once('SIGTERM', () => void close({ timeoutMs: 25_000 }));
  * await client.schedule('invoices', '0 3 * * *', ({ signal }) => sendInvoices(signal));
  * ```
@@ -26,7 +25,6 @@
  * });
  * const peers = { n1: 'ws://10.0.0.1:7000', n2: 'ws://10.0.0.2:7000', n3: 'ws://10.0.0.3:7000' };
  * const node = await open({ machine: counter, id: 'n1', directory: 'data', peers, token });
- * node.failed.catch(({ code }) => code === 'STATE_DIVERGED' || setImmediate(() => process.exit(1)));
  * await node.commands.add(5); // 5
  * await node.read((state) => state.total); // 5
  * ```

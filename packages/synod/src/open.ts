@@ -7,7 +7,7 @@ import type { OpenOptions } from './node/open-machine.js';
 
 /**
  * Opens a node of a cluster. The node becomes active as soon as it has connected to enough peers; calls wait until
- * then.
+ * then. If the node fails, the process ends, unless you handle its `failed`.
  *
  * @param limits - Time limit and signal of the start alone. Default: none. A start that exceeds them releases its directory and ports.
  * @throws InvalidArgumentError when an option is wrong, UnprotectedNodeError when other machines could connect without

@@ -164,6 +164,7 @@ it('a node that is refused, waits or has failed emits a warning', async () => {
   const alone = await open(options('n3'));
   await alone.commands.acquire(request);
   await alone.close();
-  await using _failing = await open({ ...options('n3'), machine: { ...locks, version: 2 } });
+  await using failing = await open({ ...options('n3'), machine: { ...locks, version: 2 } });
+  await expect(failing.failed).rejects.toThrow('version 1');
   await warned(/n3 has stopped: .*version 1/);
 });

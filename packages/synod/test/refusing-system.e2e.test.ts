@@ -1,4 +1,4 @@
-/** A node never ends the application, whatever the operating system refuses. */
+/** A node never ends an application that handles `failed`, whatever the operating system refuses. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

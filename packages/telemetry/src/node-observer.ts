@@ -189,7 +189,7 @@ export class NodeObserver {
       node.onEvent((event) => this.#observe(event));
       this.#warmAtMs = performance.now() + warmUpMs;
     }
-    node.failed.catch(() => {
+    node.onFailure(() => {
       this.#hasFailed = true;
     });
     this.#metrics.follow(node);

@@ -24,8 +24,6 @@ const node = await open({
   },
   monitoring: { url: `http://${HOST}:8080/ops` },
 });
-// A diverged node must keep running, because the cluster may need its vote.
-node.failed.catch(({ code }) => code === 'STATE_DIVERGED' || setImmediate(() => process.exit(1)));
 const operate = await node.requestHandler({ token: secret('clients.token').split('\n') });
 
 const pending = new Set();

@@ -3,7 +3,6 @@ import { embed } from 'synod';
 
 const { ID: id = 'n1', PEERS, SYNOD_TOKEN: token, PORT = 3000 } = process.env;
 const store = await embed({ id, directory: `data/fastify/${id}`, peers: PEERS && JSON.parse(PEERS), token });
-store.failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
 const invoices = await store.client.schedule('invoices', '0 3 * * *', ({ scheduledAt }) => {
   console.log('invoices for', scheduledAt);
 });

@@ -10,7 +10,6 @@ export class InvoicesService {
 
   async onApplicationBootstrap() {
     this.store = await embed({ id, directory: `data/nest/${id}`, peers: PEERS && JSON.parse(PEERS), token });
-    this.store.failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts it
     this.schedule = await this.store.client.schedule('invoices', '0 3 * * *', (run) =>
       this.send(run.scheduledAt),
     );

@@ -8,6 +8,7 @@ import { createClient, parseCloseOptions } from '@synod/etcd-client/internal/wir
 import {
   applicationOptionNames,
   checkEffects,
+  failureOf,
   type InternalNode,
   isLoopback,
   limitCall,
@@ -15,9 +16,9 @@ import {
   parseSettings,
   parseUrls,
   prepareApplicationNode,
+  reportFailure,
   simulated,
   storeKind,
-  warnOfFailure,
   warnOfLowMemory,
   withAdvice,
 } from '@synod/node/internal';
@@ -63,8 +64,8 @@ export async function openEmbeddedStore(options: EmbedOptions, signal?: AbortSig
       /^(TIMED_OUT|ABORTED)$/.test(error.code) ? openEmbeddedStore(options, signal) : earlier,
     );
   const forget = () => void (stores.get(key) === opening && stores.delete(key));
-  const opening: Promise<EmbeddedStore> = openStore(options, signal, { onClosing: forget });
-  void opening.then(({ failed }) => failed.catch(forget), forget);
+  const opening: Promise<EmbeddedStore> = openStore(options, signal, { onEnding: forget });
+  opening.catch(forget);
   stores.set(key, opening);
   return await opening;
 }
@@ -102,11 +103,14 @@ function keyOf(options: EmbedOptions): string | undefined {
   }
 }
 
-/** Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster. */
+/**
+ * Opens the node. Everything that can be refused is checked first, because a node that joins changes its cluster.
+ * `onEnding` is called when the store or its client begins to close, and when the node fails.
+ */
 async function openStore(
   options: EmbedOptions,
   signal?: AbortSignal,
-  { onClosing, isShared }: { readonly onClosing?: () => void; readonly isShared?: boolean } = {},
+  { onEnding, isShared }: { readonly onEnding?: () => void; readonly isShared?: boolean } = {},
 ): Promise<EmbeddedStore> {
   const Port = options?.serve === undefined ? undefined : await loadClientPort();
   const settings = settingsOf(options);
@@ -122,7 +126,7 @@ async function openStore(
   const channel = directChannel(`the embedded node ${id}`, () => direct, countCalls(observer.traffic, true));
   let leaving: Promise<void> | undefined;
   const onClose = (hasHolders = false) => {
-    onClosing?.();
+    onEnding?.();
     if (hasHolders) leaving = direct?.leases?.leaveToExpire();
   };
   const client = createClient([{ ...channel, monitor: observer.callers, close: onClose }], options.client);
@@ -143,9 +147,10 @@ async function openStore(
   if (isShared) revokeOfEnded(options.directory, leases, node);
   const endpoint = serve?.url ?? host.port?.publicUrl(node.urlsOf(id).peer);
   void host.publish(id, endpoint === undefined ? [] : [endpoint]);
-  const failed = node.failed.catch((error: unknown) => Promise.reject(withAdvice(error, { id })));
-  failed.catch(() => undefined);
-  warnOfFailure(node);
+  node.onFailure(() => onEnding?.());
+  const failed = reportFailure(node, failureOf(node));
+  // The processes that share a node open it again.
+  if (isShared) failed.catch(() => undefined);
   // With the alarm, the store watches the memory itself, and refuses writes before it runs out.
   if (!settings.memoryAlarm) warnOfLowMemory(node);
   const together = new ClosingTogether(node);
@@ -153,7 +158,8 @@ async function openStore(
   const close = async (given?: CloseOptions) => {
     // The node serves until the holders of locks have finished. A later call can shorten that wait.
     const limit = parseCloseOptions(given);
-    onClosing?.();
+    failed.catch(() => undefined);
+    onEnding?.();
     const finished = together.wait(client.close(limit), limit);
     const isFirst = closed === undefined;
     closed ??= finished.then(() => Promise.all([leaving, host.drain()]));

@@ -40,8 +40,10 @@ export interface ApplicationNode {
   /** Lists and changes the members of the cluster. */
   readonly members: Members;
   /**
-   * Never resolves. Rejects when this node stops answering, for example because its disk failed. With the code
-   * `STATE_DIVERGED`, keep the process running until the node is repaired or replaced, because it still votes.
+   * Never resolves. Rejects when this node has stopped for good, for example because its disk has failed. Unless you
+   * handle that, or have called `close`, it is an unhandled rejection, which ends the process.
+   *
+   * A node whose state has diverged warns and refuses calls. It still votes, so this promise does not reject.
    */
   readonly failed: Promise<never>;
 

@@ -108,7 +108,7 @@ export async function prepareApplicationNode(
     heartbeatMs: Math.max(1000, Math.ceil(settings.electionTimeoutMs / 2)),
   };
   const platform = await openPlatform(platformOptions, { signal });
-  const warnAbout = eventWarnings(id);
+  const warnAbout = eventWarnings(id, settings.engine);
   return {
     ...pickSettings(settings, 'node'),
     id,

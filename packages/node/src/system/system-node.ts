@@ -1,5 +1,5 @@
 /** Opens a durable node around any state machine, in one call. */
-import { parseFunctions } from '@synod/core/toolkit';
+import { deferred, parseFunctions } from '@synod/core/toolkit';
 import type { CallOptions } from '../calls/call-table.js';
 import type { ClusterNode } from '../cluster-node.js';
 import type { NodeOptions } from '../node-options.js';
@@ -11,7 +11,8 @@ import {
   parseApplicationSettings,
   prepareApplicationNode,
 } from './application-node.js';
-import { warnOfFailure, warnOfLowMemory } from './node-warnings.js';
+import { failureOf, reportFailure } from './node-failure.js';
+import { warnOfLowMemory } from './node-warnings.js';
 
 /** Options of {@link openSystemNode}. */
 export interface SystemNodeOptions<Result>
@@ -21,7 +22,8 @@ export interface SystemNodeOptions<Result>
 /**
  * Opens a node with a write-ahead log in `directory`, and WebSocket connections to its `peers`. It resolves without
  * waiting for other nodes, unless it has `join` and starts for the first time; `ready` of the node waits for them.
- * Problems that need an operator are emitted as process warnings.
+ * Problems that need an operator are emitted as process warnings. If the node fails, the process ends, unless you handle
+ * {@link ClusterNode.failed}.
  *
  * @param limits - Time limit and signal of the start. Default: none.
  * @throws InvalidArgumentError when an option is wrong; {@link UnprotectedNodeError} when other machines could reach a
@@ -33,7 +35,6 @@ export interface SystemNodeOptions<Result>
  * ```ts
  * const peers = { n1: 'ws://127.0.0.1:7001', n2: 'ws://127.0.0.1:7002', n3: 'ws://127.0.0.1:7003' };
  * const node = await openSystemNode({ id: 'n1', directory: 'data/n1', peers, machine });
- * node.failed.catch(() => setImmediate(() => process.exit(1))); // so that a supervisor restarts the process
  * await node.retry(() => node.submit(command));
  * ```
  */
@@ -53,9 +54,11 @@ async function start<Result>(
   const { machineKind } = parseFunctions(machine, 'machine', ['apply', 'snapshot', 'restore']);
   try {
     const prepared = await prepareApplicationNode(options, settings, { machineKind }, signal);
-    const node = await openInternalNode({ ...prepared, machine, limits, wrapEngine }, { signal });
+    const failure = deferred<never>();
+    const failed = reportFailure(prepared, failure.promise);
+    const node = await openInternalNode({ ...prepared, machine, limits, wrapEngine, failed }, { signal });
     warnOfLowMemory(node);
-    warnOfFailure(node);
+    failureOf(node).catch(failure.reject);
     return node;
   } catch (error) {
     throw withAdvice(error, options);

@@ -42,7 +42,9 @@ async function running() {
   const nodes = [];
   for (const product in products) {
     const monitoring = { record: { directory: `${directory}/${product}-recording` } };
-    nodes.push(await start(product, { snapshotEntries: 5, monitoring }));
+    const node = await start(product, { snapshotEntries: 5, monitoring });
+    node.failed.catch(expectTyped);
+    nodes.push(node);
   }
   await Promise.all(nodes.map((node) => write(node)));
   const blocking = [];
