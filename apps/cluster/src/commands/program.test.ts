@@ -9,7 +9,7 @@ const read = (file: string) => readFileSync(new URL(file, root), 'utf8');
 
 /** Remedies that a test in `apps/cluster/test` takes from the printed text, in the state in which it is printed. */
 const fromText = {
-  backup: ['recover-quorum'],
+  'backup.essential': ['recover-quorum'],
   'corrupt-alarm': ['alarm list', 'member remove', 'alarm disarm'],
   'diverged-node': ['resync'],
   members: ['member replace'],
