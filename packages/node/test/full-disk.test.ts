@@ -2,14 +2,14 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { FileHandle, FileSystem, NodeId } from '@synod/core';
+import type { EngineKind, FileHandle, FileSystem, NodeId } from '@synod/core';
 import { MemoryNetwork } from '@synod/core/memory';
 import { nodeFileSystem, openWal } from '@synod/storage-wal';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { NodeEvent } from '../src/index.js';
 import type { InternalNode, SubmitOptions } from '../src/internal.js';
 import { add, type Count, Counter } from './counter.js';
-import { engines } from './engines.js';
+import { engineNames, engines } from './engines.js';
 import { openTestNode } from './open-node.js';
 
 /** A disk that can be filled. */
@@ -68,7 +68,7 @@ let folder = '';
 let nodes: readonly Node[] = [];
 const events: NodeEvent[] = [];
 
-async function startAll(ids: readonly NodeId[]): Promise<readonly Node[]> {
+async function startAll(engine: EngineKind, ids: readonly NodeId[]): Promise<readonly Node[]> {
   const network = new MemoryNetwork();
   return Promise.all(
     ids.map(async (id, position) => {
@@ -78,7 +78,7 @@ async function startAll(ids: readonly NodeId[]): Promise<readonly Node[]> {
       const storage = await openWal({ fileSystem: disk.fileSystem, incarnation });
       const counter = new Counter();
       const node = await openTestNode({
-        engine: engines.raft(),
+        engine: engines[engine](),
         machine: counter,
         id,
         founders: ids,
@@ -121,9 +121,9 @@ afterEach(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-describe('a full disk', () => {
+describe.each(engineNames)('with %s, a full disk', (engine) => {
   it('of the leader: it transfers its leadership, refuses proposals, takes part, and catches up when there is space', async () => {
-    nodes = await startAll(['n1', 'n2', 'n3']);
+    nodes = await startAll(engine, ['n1', 'n2', 'n3']);
     const full = await leading(nodes);
     await full.node.propose(add(1));
     full.disk.isFull = true;
@@ -167,7 +167,7 @@ describe('a full disk', () => {
   });
 
   it('of a follower: it keeps taking snapshots of new entries, to shorten its log', async () => {
-    nodes = await startAll(['n1', 'n2', 'n3']);
+    nodes = await startAll(engine, ['n1', 'n2', 'n3']);
     const leader = await leading(nodes);
     const full = nodes.find((member) => member !== leader) ?? expect.unreachable();
     full.disk.hasSpaceOfReserve = true;
@@ -181,7 +181,7 @@ describe('a full disk', () => {
   });
 
   it('of every node: elections, linearizable reads and commands that free space use the reserve', async () => {
-    nodes = await startAll(['n1', 'n2', 'n3']);
+    nodes = await startAll(engine, ['n1', 'n2', 'n3']);
     const before = await leading(nodes);
     await before.node.propose(add(1));
     for (const { disk } of nodes) {
@@ -205,7 +205,7 @@ describe('a full disk', () => {
   });
 
   it('of the only node: no acknowledged write is lost, and it continues without a restart', async () => {
-    nodes = await startAll(['n1']);
+    nodes = await startAll(engine, ['n1']);
     const [alone] = nodes;
     if (alone === undefined) throw new Error('no node');
     await alone.node.waitForLeader();
@@ -226,7 +226,7 @@ describe('a full disk', () => {
   });
 
   it('does not prevent closing a node, which ends pending proposals with an unknown outcome', async () => {
-    nodes = await startAll(['n1']);
+    nodes = await startAll(engine, ['n1']);
     const [alone] = nodes;
     if (alone === undefined) throw new Error('no node');
     await alone.node.waitForLeader();
