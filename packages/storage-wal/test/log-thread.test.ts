@@ -8,9 +8,10 @@ import type { NodeStorage } from '@synod/core';
 import { deferred } from '@synod/core/toolkit';
 import { injectDiskFault } from '@synod/testing/disk-faults';
 import { cleanUp, needs, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
-import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { threadPool } from '../src/disk/disk.js';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { type Disk, threadPool } from '../src/disk/disk.js';
 import { LogThread } from '../src/disk/log-thread.js';
+import { fileSystemIn } from '../src/disk/node-file-system.js';
 import { nodeFileSystem, openWalDirectory } from '../src/index.js';
 import { readLogEnd } from '../src/log/log-end.js';
 import { entryOf, indexesOf, refuseThreads, sharedFlag, storeSnapshot, writeOf } from './test-storage.js';
@@ -203,4 +204,50 @@ it('uses the pool where no thread can be started', async () => {
   await storage.save(writeOf([entryOf(1)]));
   await storage.close();
   expect(await recoveredIndexes()).toEqual([1]);
+});
+
+it('the pool continues a write of which a nearly full disk has stored only a part', async () => {
+  const path = join(directory, 'file');
+  // The class of file handles is not exported.
+  const other = await fs.promises.open(process.execPath);
+  const handles: { write(...args: unknown[]): unknown } = Object.getPrototypeOf(other);
+  await other.close();
+  const { write } = handles;
+  vi.spyOn(handles, 'write').mockImplementation(function (this: unknown, bytes, offset, _length, position) {
+    return write.call(this, bytes, offset, 1, position);
+  });
+  const file = await threadPool.open(path, 'wx+');
+  await file.write([Uint8Array.of(1, 2, 3), Uint8Array.of(4, 5)], 1);
+  await file.close();
+  expect([...fs.readFileSync(path)]).toEqual([0, 1, 2, 3, 4, 5]);
+});
+
+// The simulated disk shows when the log syncs, but not that a real disk passes the call on.
+describe.each(['thread', 'pool'])('the %s', (kind) => {
+  async function openDisk(): Promise<Disk> {
+    if (kind === 'pool') return threadPool;
+    const thread = (await LogThread.start()) ?? expect.fail();
+    onTestFinished(() => thread.stop());
+    return thread;
+  }
+
+  it(...needs('POSIX', 'syncs files and directories, and reports a failure of that'), async () => {
+    onTestFinished(await injectDiskFault(({ name }) => (name.endsWith('sync') ? 'EIO' : 0), undefined));
+    const fileSystem = fileSystemIn(directory, await openDisk());
+    const file = await fileSystem.open('file', 'create');
+    await expect(file.dataSync()).rejects.toMatchObject({ code: 'EIO' });
+    await file.close();
+    await expect(fileSystem.syncDirectory('.')).rejects.toMatchObject({ code: 'EIO' });
+  });
+
+  it(...needs('POSIX', 'creates files and directories for their owner only'), async () => {
+    const fileSystem = fileSystemIn(directory, await openDisk());
+    await fileSystem.makeDirectory('outer/inner');
+    const file = await fileSystem.open('file', 'create');
+    await file.close();
+    const modes = ['outer', 'outer/inner', 'file'].map(
+      (path) => fs.statSync(join(directory, path)).mode & 0o777,
+    );
+    expect(modes).toEqual([0o700, 0o700, 0o600]);
+  });
 });

@@ -2,6 +2,7 @@
 import { Random } from '@synod/core';
 import { SimulatedDrive } from '@synod/testing';
 import { expect, it } from 'vitest';
+import { openWalForRecovery } from '../src/index.js';
 import { entryOf, openOn, rejectionOf, storeSnapshot, writeOf } from './test-storage.js';
 
 const first = 'wal/00000001.log';
@@ -104,6 +105,14 @@ it('refuses a damaged log if no peers can repair it, or if the term is lost too'
   for (const disk of [unknown, repairing]) flip(disk, 'log-end', 30);
   for (const disk of [alone, unknown, repairing])
     expect(await rejectionOf(openOn(disk))).toMatchObject({ code: 'STORAGE_CORRUPT' });
+});
+
+it('does not open a log from which a recovery of the quorum has discarded data, until that is complete', async () => {
+  const disk = await killedDisk({ isRepairable: false });
+  disk.lose(third);
+  await openWalForRecovery(disk.boot());
+  disk.crash(new Random(1));
+  expect(await rejectionOf(openOn(disk))).toMatchObject({ code: 'RECOVERY_INTERRUPTED' });
 });
 
 it('knows the term after a power loss, and the number of batches after syncLogEnd', async () => {
