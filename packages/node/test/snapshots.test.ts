@@ -18,10 +18,18 @@ async function storedBytes(storage: MemoryNodeStorage): Promise<Uint8Array | und
 async function storageWith(meta: SnapshotMeta, counter: Counter): Promise<MemoryNodeStorage> {
   const storage = new MemoryNodeStorage(incarnation);
   await storage.incarnations.admit({ id: 'n1', founders: ['n1'] });
+  await storeSnapshot(storage, meta, counter);
+  return storage.reopen();
+}
+
+async function storeSnapshot(
+  storage: MemoryNodeStorage,
+  meta: SnapshotMeta,
+  counter: Counter,
+): Promise<void> {
   const writer = await storage.beginSnapshot(meta);
   for (const piece of counter.snapshot()) await writer.write(piece);
   await writer.commit();
-  return storage.reopen();
 }
 
 function counted(total: number, commands: number, padding = 0): Counter {
@@ -156,6 +164,17 @@ describe('installing a snapshot', () => {
       at: { index: 7, term: 2 },
       bytes: 600_002,
     });
+  });
+
+  it('delays even a read that waits for no entry, until the state is whole again', async () => {
+    const { engine, counter, node, storage } = await openSolo({ actsAlone: false });
+    const meta = { index: 7, term: 2, membership: { members: [], outgoingVoters: [] } };
+    await storeSnapshot(storage, meta, counted(40, 7));
+    const read = node.read(() => counter.total);
+    await settled();
+    engine.emit({ snapshots: [{ type: 'install', meta }], reads: [{ context: 1, index: 0 }] });
+    node.campaign();
+    expect(await read).toBe(40);
   });
 
   it('that is not stored stops the replica', async () => {

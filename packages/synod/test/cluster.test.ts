@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { machine, type Node } from '../src/index.js';
 import { openCluster } from '../src/testing.js';
 import { locks } from './support/locks.js';
+import { manualCluster } from './support/manual-cluster.js';
 
 const counter = machine({
   initial: { total: 0, calls: new Map<string, number>() },
@@ -70,6 +71,24 @@ describe.each<EngineKind>(['raft', 'paxos'])('a cluster with %s', (engine) => {
       answered.length + unknown.size,
     );
     expect(answered.length).toBeGreaterThan(20);
+  });
+
+  it('answers a read only with a majority, however recent the last read was', async () => {
+    const { start, pass } = manualCluster(engine, ['n1', 'n2', 'n3']);
+    const [node, ...others] = await Promise.all([
+      start('n1', counter),
+      start('n2', counter),
+      start('n3', counter),
+    ]);
+    const read = async () => {
+      const outcome = node.read((state) => state.total, { timeoutMs: 100 }).catch(({ code }) => code);
+      await pass(200);
+      return await outcome;
+    };
+    await pass(4000);
+    expect(await read()).toBe(0);
+    await Promise.all(others.map((other) => other.stop()));
+    expect(await read()).toBe('TIMED_OUT');
   });
 
   it('rejects a call whose handler throws, and nothing else', async () => {

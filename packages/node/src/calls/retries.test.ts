@@ -1,10 +1,32 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { expect, it } from 'vitest';
+import { SynodError } from '@synod/core';
+import { expect, it, vi } from 'vitest';
 import { NotLeaderError } from '../contracts/errors.js';
 import { Scheduler } from '../tasks/scheduler.js';
 import { Retries } from './retries.js';
 
 const requests = 5000;
+
+it.each([
+  ['none', 2],
+  ['unknown', 1],
+] as const)(
+  'after a retryable error with the effect %s, the number of attempts is %i',
+  async (effect, attempts) => {
+    const clock = { now: () => 0, after: () => () => undefined };
+    const retries = new Retries(
+      { clock, scheduler: new Scheduler(clock, setImmediate) },
+      new AbortController().signal,
+    );
+    const error = new SynodError({ code: 'TIMED_OUT', message: 'no answer', effect, retryable: true });
+    const attempt = vi.fn().mockRejectedValueOnce(error).mockResolvedValue('applied');
+    const outcome = retries.run(attempt, 1000).catch((thrown: unknown) => thrown);
+    await nextTurn();
+    retries.wake();
+    expect(await outcome).toBe(effect === 'none' ? 'applied' : error);
+    expect(attempt).toHaveBeenCalledTimes(attempts);
+  },
+);
 
 it.each(['answered', 'refused', 'woken'])(
   'continues a part of many %s requests in each turn',

@@ -1,9 +1,12 @@
+import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
-import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { closePlatform, describeCluster, type InternalNodeOptions, openInternalNode } from '../internal.js';
 import { openSystemPlatform, type SystemPlatformOptions } from '../system.js';
 
@@ -69,6 +72,57 @@ it('neither describes the cluster to a node without the token nor adds it', asyn
     members: [{ id: 'n1' }],
   });
   expect(await node.members.list()).toHaveLength(1);
+});
+
+// Our own client refuses an answer that is not signed, which would hide a member that checks nothing.
+it('checks the proof, the challenge and the size of a request to join by itself', async () => {
+  const { address } = await start('n1', { token });
+  const post = async (request: object, key: string) => {
+    const body = JSON.stringify({ type: 'describe', ...request });
+    const authorization = createHmac('sha256', key).update(`synod join 1\0${body}`).digest('hex');
+    const init = { method: 'POST', headers: { authorization }, body };
+    const response = await fetch(`${address.replace('ws', 'http')}/join`, init);
+    const answer = (await response.json()) as object;
+    return { answer, isSigned: response.headers.has('authentication-info') };
+  };
+  const { answer: challenge } = await post({}, '');
+  expect(await post(challenge, token)).toMatchObject({ answer: { cluster: 'test' }, isSigned: true });
+
+  // A signed refusal would allow guessing the token offline.
+  const guess = await post(challenge, 'a guess');
+  expect(guess).toMatchObject({ answer: { code: 'UNAUTHENTICATED' }, isSigned: false });
+  const replay = await post({ nonce: 'that of a recorded request' }, token);
+  expect(replay.answer).toEqual({ nonce: expect.any(String) });
+  const tooLarge = await post({ padding: 'x'.repeat(16 * 1024) }, '').catch(() => ({ answer: {} }));
+  expect(tooLarge.answer).not.toHaveProperty('nonce');
+});
+
+describe('with certificates', () => {
+  const authority = createAuthority({ name: 'ours', days: 1 });
+  const tlsOf = (id: string, issuer = authority) => ({
+    ...issueCertificate(issuer, { dnsNames: [id], days: 1 }),
+    ca: authority.cert,
+  });
+
+  it('a member answers a node only under the name in its certificate', async () => {
+    const { address } = await start('n1', { tls: tlsOf('n1') });
+    const tls = tlsOf('n2');
+    const refusal = { code: 'WRONG_CERTIFICATE' };
+    await expect(describeCluster(address, { tls })).rejects.toMatchObject(refusal);
+    await expect(describeCluster(address, { tls, id: 'n1' })).rejects.toMatchObject(refusal);
+    expect(await describeCluster(address, { tls, id: 'n2' })).toMatchObject({ cluster: 'test' });
+  });
+
+  it('a node sends no request to a server of another authority', async () => {
+    const foreign = tlsOf('n1', createAuthority({ name: 'theirs', days: 1 }));
+    const respond = vi.fn((_: IncomingMessage, response: ServerResponse) => response.end());
+    const server = createSecureServer(foreign, respond).listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const address = `wss://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    await expect(describeCluster(address, { tls: tlsOf('n2') })).rejects.toThrow(/certificate/);
+    expect(respond).not.toHaveBeenCalled();
+  });
 });
 
 it('believes no answer to a join that is not signed with the token for this request', async () => {

@@ -1,0 +1,25 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { add } from '../../test/counter.js';
+import { settled } from '../../test/scripted-engine.js';
+import { openSolo } from '../../test/single-node.js';
+import { takeBackup } from './live-backup.js';
+
+it('waits for a command that was committed before it began, however recent the last read was', async () => {
+  const { node, engine } = await openSolo({ actsAlone: false });
+  onTestFinished(() => node.stop());
+  const read = node.read(() => undefined);
+  await settled();
+  engine.emit({ reads: [{ context: 1, index: 0 }] });
+  node.campaign();
+  await read;
+
+  // The leader has acknowledged a command, of which this node learns only when it asks.
+  const backup = takeBackup(node);
+  await settled();
+  engine.emit({
+    reads: [{ context: 2, index: 1 }],
+    committed: [{ index: 1, term: 1, kind: 'command', data: add(1) }],
+  });
+  node.campaign();
+  expect((await backup).header.index).toBe(1);
+});

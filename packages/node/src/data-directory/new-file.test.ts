@@ -1,0 +1,29 @@
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { injectDiskFault } from '@synod/testing/disk-faults';
+import { cleanUp, needs, temporaryDirectory } from '@synod/testing/internal/processes';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { writeNewFile } from './new-file.js';
+
+afterAll(cleanUp);
+
+/** Writes a file on a disk that fails to sync either files or directories. Returns the names in its directory. */
+async function namesAfterFailedSync(failing: 'isFile' | 'isDirectory'): Promise<string[]> {
+  const directory = await temporaryDirectory('new-file');
+  const restore = await injectDiskFault(
+    ({ name, descriptor, fs }, test) => (name === 'sync' && fs.fstatSync(descriptor)[test]() ? 'EIO' : 0),
+    failing,
+  );
+  onTestFinished(restore);
+  const written = writeNewFile(join(directory, 'backup'), [Uint8Array.of(1)]);
+  await expect(written).rejects.toMatchObject({ code: 'EIO' });
+  return await readdir(directory);
+}
+
+it('a file gets its name only after its content is durable', async () => {
+  expect(await namesAfterFailedSync('isFile')).toEqual([]);
+});
+
+it(...needs('POSIX', 'a file is reported as written only after its name is durable'), async () => {
+  expect(await namesAfterFailedSync('isDirectory')).toEqual(['backup']);
+});
