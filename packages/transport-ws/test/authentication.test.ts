@@ -1,7 +1,8 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { deferred } from '@synod/core/toolkit';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { sealHello, sealProof, sealWelcome } from '../src/handshake/handshake-frames.js';
 import { parseTokens, TokenProof } from '../src/handshake/token-proof.js';
-import { helloOfA, RawPeer } from './raw-peer.js';
+import { helloOfA, listenAsRawPeer, RawPeer } from './raw-peer.js';
 import { bytesOf, closeNodes, startNode, untilUp, urlOf } from './test-node.js';
 
 afterEach(closeNodes);
@@ -59,6 +60,20 @@ describe('without the token', () => {
       );
       await closeNodes();
     }
+  });
+
+  it('a listener that accepts every proof, and sends it back as its own, is refused by the dialer', async () => {
+    const connected = deferred<RawPeer>();
+    const server = await listenAsRawPeer(connected.resolve);
+    onTestFinished(server.close);
+    const a = await startNode('a', { peers: { b: server.url }, token });
+    const listener = await connected.promise;
+    listener.socket.send(sealHello(helloOfA({ id: 'b', wantedId: 'a', nonce: new Uint8Array(32) })));
+    expect(await listener.frame(1)).toMatchObject({ type: 'proof' });
+    listener.socket.send(listener.messages[1] ?? expect.unreachable());
+    listener.socket.send(sealWelcome());
+    expect(await listener.frame(2)).toMatchObject({ type: 'refuse', refusal: { code: 'UNAUTHENTICATED' } });
+    expect(a.recorder.all('admit')).toEqual([]);
   });
 
   it('every part of a replayed handshake is refused', async () => {
