@@ -5,10 +5,11 @@ import { writeFile } from 'node:fs/promises';
 import * as net from 'node:net';
 import { join } from 'node:path';
 import * as tls from 'node:tls';
+import { encodeFrame, methods, openChannels } from '@synod/etcd-client/internal/wire';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { connect, embed, startEtcd } from '../src/index.js';
+import { connect, embed, startEtcd, type TlsOptions } from '../src/index.js';
 import { jsonClient } from './support/clients.js';
 
 afterAll(cleanUp);
@@ -34,6 +35,29 @@ it.each([
   await using client = connect(endpoint);
   await client.keys('').put('a', 1);
   await expect.poll(() => closed).toBeGreaterThanOrEqual(100);
+});
+
+it('the port and the client each refuse a certificate of another authority, and the client one of another host', async () => {
+  const ours = createAuthority({ name: 'ours', days: 1 });
+  const theirs = createAuthority({ name: 'theirs', days: 1 });
+  const names = { dnsNames: ['n1'], ipAddresses: ['127.0.0.1'], days: 1 };
+  const valid = { ...issueCertificate(ours, names), ca: ours.cert };
+  const directory = await temporaryDirectory('port');
+  await using store = await embed({ id: 'n1', directory, serve: { port: 0, tls: valid } });
+  // A channel makes one attempt. In each case only one side has a reason to refuse.
+  const errorWith = (change: TlsOptions) =>
+    new Promise((resolve) => {
+      const [channel] = openChannels(store.endpoint ?? '', { ...valid, ...change });
+      onTestFinished(() => channel?.close());
+      const method = methods.find((each) => each.method === 'Status') ?? expect.unreachable();
+      const request = { method, frame: encodeFrame(method.request, {}), metadata: {} };
+      channel?.start(request, { onFrame: () => true, onEnd: (error) => resolve(error?.message) });
+    });
+  await store.client.keys('').get('a');
+  expect(await errorWith({})).toBeUndefined();
+  expect(await errorWith(issueCertificate(theirs, names))).toBeDefined();
+  expect(await errorWith({ ca: theirs.cert })).toMatch(/certificate/);
+  expect(await errorWith({ servername: 'n2' })).toMatch(/n2/);
 });
 
 it('embed reloads the certificates for clients and peers from their files, and warns before they expire', async () => {

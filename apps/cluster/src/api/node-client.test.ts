@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { type HttpHandler, HttpServer, json } from '@synod/etcd-server/internal/http';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
-import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { bodyOf, NodeClient } from './node-client.js';
 
 const resources: { close(): unknown }[] = [];
@@ -59,6 +59,18 @@ describe('a request to a server', () => {
     );
     resources.push(client);
     await expect(client.send(put)).rejects.toMatchObject({ code: 'NODE_UNREACHABLE', effect: 'none' });
+  });
+
+  it('whose certificate is that of another host is not sent', async () => {
+    const handler = vi.fn(() => json({}));
+    const route = { method: 'PUT', path: '/*', access: 'client', handler } as const;
+    const server = new HttpServer([route], {}, { tls: issue() });
+    resources.push({ close: () => server.close(0) });
+    const port = await server.listen({ host: '127.0.0.1', port: 0 });
+    const client = new NodeClient(`https://127.0.0.1:${port}`, 2, { ca });
+    resources.push(client);
+    await expect(client.send(put)).rejects.toThrow(/altnames/);
+    expect(handler).not.toHaveBeenCalled();
   });
 
   it('uses a renewed client certificate, and keeps the old one if the new one is invalid', async () => {
