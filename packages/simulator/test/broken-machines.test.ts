@@ -234,6 +234,14 @@ describe('a state machine in which', () => {
     });
   });
 
+  it('only the check of the history finds a fault is detected, with the words of that check', async () => {
+    const checkHistory = (history: readonly unknown[]) => (history.length > 0 ? 'a sum is wrong' : undefined);
+    const workload = { ...summing(() => new Sums()), checkHistory };
+    const options = { engine: raft, workload, seconds: 1, shrinks: false };
+    const { failure } = await simulate({ ...options, seeds: [1, 1] });
+    expect(failure?.finding).toMatchObject({ rule: 'history', message: 'a sum is wrong' });
+  });
+
   it.each([
     ['nothing is wrong', () => new Sums()],
     [

@@ -1,6 +1,8 @@
 /** Changes the voters of real nodes by deploys, in virtual time. */
+import { parseDeployScript, runDeploys } from '@synod/simulator/internal';
 import { expect, it } from 'vitest';
 import { deploySimulation } from './deploy-simulation.js';
+import { KvWorkload } from './kv-workload.js';
 
 const kinds = ['deploy', 'stale', 'rollback', 'wipe', 'manual', 'correction', 'hasty'];
 
@@ -18,3 +20,10 @@ it.each(['raft', 'paxos'] as const)(
   },
   60_000,
 );
+
+it('a run fails if the check of its history does', async () => {
+  const script = parseDeployScript(JSON.stringify({ seed: 1, nodes: 1, rounds: [], faults: [] }));
+  const createWorkload = () => Object.assign(new KvWorkload(), { checkHistory: () => 'a read is stale' });
+  const { finding } = await runDeploys(script, { engine: 'raft', createWorkload });
+  expect(finding).toMatchObject({ rule: 'history', message: 'a read is stale' });
+});
