@@ -146,6 +146,10 @@ export function receiveRequestVote(state: RaftState, message: RequestVote): void
   };
   if (!granted || message.preVote) {
     state.outbox.send(vote);
+    // Two pre-candidates that grant each other's requests would both start the election and split the vote. On slow
+    // disks the next attempt comes seconds later. So the one with the higher id withdraws.
+    if (granted && state.role === 'pre-candidate' && message.from < state.id)
+      becomeFollower(state, undefined, `${message.from} is a pre-candidate too, and has the lower id`);
     return;
   }
   if (state.votedFor === undefined) {

@@ -1,8 +1,9 @@
-/** Slow disks without pre-vote, where terms also rise in a partition. The conformance suite covers the defaults. */
+/** Elections on slow disks, in what is specific to Raft. The conformance suite covers what both engines promise. */
 import { SteppedCluster } from '@synod/testing';
 import { expect, it } from 'vitest';
 import { createRaftEngine, raftMessageCodec } from '../src/index.js';
 
+// Without pre-vote, terms also rise in a partition.
 it.each([1, 2, 3])('elects a leader soon after a partition that began with slow saves (seed %i)', (seed) => {
   const cluster = new SteppedCluster({
     create: (start) => createRaftEngine({ ...start, preVote: false }),
@@ -17,5 +18,20 @@ it.each([1, 2, 3])('elects a leader soon after a partition that began with slow 
   cluster.tick(400);
   cluster.heal();
   cluster.tick(40);
+  expect(cluster.leaders()).toHaveLength(1);
+});
+
+it.each([
+  ['n1', 'n2'],
+  ['n2', 'n1'],
+])('elects a leader in the first term when %s and %s campaign together without the third node', (...ids) => {
+  const cluster = new SteppedCluster({ create: createRaftEngine, codec: raftMessageCodec });
+  cluster.isolate('n3');
+  cluster.autoSave = false;
+  for (const id of ids) cluster.node(id).step({ type: 'campaign' });
+  cluster.deliverAll();
+  cluster.autoSave = true;
+  for (const id of ids) cluster.save(id);
+  cluster.deliverAll();
   expect(cluster.leaders()).toHaveLength(1);
 });
