@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { decodeValue, encodeValue } from './call-values.js';
 
 const sent = (value: unknown) => decodeValue(encodeValue(value));
@@ -23,6 +23,14 @@ it('every allowed value arrives as it was', () => {
   const long = 'x'.repeat(33);
   for (const value of [[long, long, 1n], -0, [undefined, undefined], Number.NaN, Buffer.of(), nested(500)])
     expect(sent(value)).toStrictEqual(value);
+});
+
+it.each([65_536, 0.5, '65536', 65_536n])('never hashes %o, which an outsider may have chosen', (chosen) => {
+  const set = vi.spyOn(Map.prototype, 'set');
+  encodeValue([chosen, new Date(0)]);
+  const keys = set.mock.calls.map(([key]) => key);
+  set.mockRestore();
+  expect(keys).not.toContain(chosen);
 });
 
 it('takes the values of another realm, as under Jest', () => {
@@ -57,6 +65,7 @@ it.each([
 it.each([
   ['holes', '[[-7,4294967295]]'],
   ['holes', '[[1,-2],0]'],
+  ['does not exist', '[[65536]]'],
   ['no index', '[["Buffer",[-7,4294967295]]]'],
   ['used twice', '[[0]]'],
   ['used twice', JSON.stringify([...Array.from({ length: 60 }, (_, at) => [at + 1, at + 1]), 0])],
@@ -85,6 +94,6 @@ it('does not change with a new version of devalue: this is the wire format', () 
   };
   expect(textOf({ a: [1, null] })).toBe('{"a":[1,null]}');
   expect(textOf(value)).toBe(
-    '![{"a":1,"b":3,"c":7},[2,2,-1,-3],1,["Map",4,5],["BigInt","2"],["Set",6],["Date","1970-01-01T00:00:00.000Z"],["Buffer",8],["Uint8Array",9],["ArrayBuffer","AQ=="]]',
+    '![{"a":1,"b":4,"c":8},[2,3,-1,-3],1,1,["Map",5,6],["BigInt","2"],["Set",7],["Date","1970-01-01T00:00:00.000Z"],["Buffer",9],["Uint8Array",10],["ArrayBuffer","AQ=="]]',
   );
 });
