@@ -242,6 +242,17 @@ describe('a silent peer', () => {
     expect(pair.delivered).toEqual([0, 1, 2]);
   });
 
+  it('is probed five times if its round trips are so long that the limit has room for fewer probes', () => {
+    const pair = new Pair({}, { acknowledgeEvery: 1 }).open();
+    pair.offer(1);
+    pair.nowMs += 5000;
+    pair.run();
+    pair.offer(1);
+    pair.wait(200_000);
+    expect(pair.senderEvents.filter(({ type }) => type === 'timedOut')).toHaveLength(5);
+    expect(pair.sender.status().state).toBe('dead');
+  });
+
   it('is not reported as dead after one large step of time, such as a suspended machine', () => {
     const pair = new Pair({ deadAfterMs: 20_000 }).open();
     pair.offer(1);

@@ -12,6 +12,7 @@ import type { Segment } from '../ack-retry/segments.js';
 import { DeliverySender } from '../ack-retry/sender.js';
 import type { SenderStatus } from '../ack-retry/sender-values.js';
 import { openFrame } from '../frame.js';
+import { BufferSize, bufferBytesMin } from './buffer-size.js';
 import {
   decodeHeartbeat,
   encodeHeartbeat,
@@ -40,13 +41,11 @@ export interface ConnectionSettings {
   readonly datagramBytesMax: number;
 }
 
-/** Number of bytes that a side accepts beyond those that its application has read. */
-export const bufferBytes = 16 * 2 ** 20;
 /** Number of blocks that may wait in the sender for their first transmission. */
 const unsentBlocksMax = 512;
 const heartbeatMs = 1000;
-/** Interval of heartbeats that wait for an answer. */
-const retryMs = 100;
+/** First interval of heartbeats that wait for an answer. It doubles, so that waiting clients let a busy server catch up. */
+const retryMsMin = 100;
 /** How long a side repeats that it has closed, unless its peer may still wait for the last acknowledgement. */
 const closingMs = 1000;
 /** The answer to a closing peer cannot be repeated later, and its loss can make the peer wait for `deadAfterMs`. */
@@ -76,12 +75,14 @@ export class Connection {
   readonly #receiver: DeliveryReceiver;
   readonly #peer = { id: 0, limit: 0, receivedBytes: 0, hasSentAll: false };
   readonly #counts = { damaged: 0, foreign: 0 };
+  readonly #bufferSize = new BufferSize();
   /** Total number of bytes that the peer may send. */
-  #limit = bufferBytes;
+  #limit = bufferBytesMin;
   #isEnded = false;
   #heartbeatAtMs: number | undefined;
   /** Sum of the heartbeat intervals without an answer. Unlike elapsed time, it excludes pauses of this process. */
   #silentMs = 0;
+  #retryMs = retryMsMin;
   #slab = new Uint8Array(0);
 
   constructor(settings: ConnectionSettings) {
@@ -125,6 +126,8 @@ export class Connection {
     const { id } = this.#settings;
     if (from === this.#peer.id && (to === id || to === 0)) {
       this.#onPeerState(heartbeat);
+      // With this side's id, it is only a late answer to a repeated request. Answering each would double a server's load.
+      if (phase === 'connecting' && to === 0) this.#sendHeartbeat();
     } else if (this.phase !== 'connecting' || from === id) {
       this.#counts.foreign++;
     } else if (to === 0) {
@@ -145,6 +148,7 @@ export class Connection {
     this.#heartbeatAtMs = nowMs + this.#intervalMs;
     this.#sender.step({ type: 'connect', nowMs });
     this.#onPeerState(heartbeat);
+    if (heartbeat.phase === 'connecting') this.#sendHeartbeat();
     this.#takeEffects();
   }
 
@@ -160,7 +164,6 @@ export class Connection {
         'PEER_CLOSED',
         'the peer closed the stream or was restarted before the transfer was complete',
       );
-    if (phase === 'connecting') this.#sendHeartbeat();
     if (phase === 'closing') for (let copy = 0; copy < lastAnswerCopies; copy++) this.#sendHeartbeat();
   }
 
@@ -206,8 +209,14 @@ export class Connection {
     this.hasSentAll = true;
   }
 
+  /** Must be called when the application has read all received data, and waits for more. */
+  noteWaitingReader(nowMs: number): void {
+    this.#bufferSize.noteWait(this.receivedBytes, this.#sender.status(), nowMs);
+  }
+
   /** Lets the peer send more, given the total number of bytes that the application has read. */
-  setRead(readBytes: number): void {
+  setRead(readBytes: number, nowMs: number): void {
+    const bufferBytes = this.#bufferSize.at(nowMs);
     const limit = readBytes + bufferBytes;
     if (this.phase !== 'open' || limit < this.#limit + bufferBytes / 16) return;
     this.#limit = limit;
@@ -219,6 +228,7 @@ export class Connection {
     if (this.phase === 'closing') return;
     this.phase = this.phase === 'open' ? 'closing' : 'closed';
     this.#silentMs = 0;
+    this.#retryMs = retryMsMin;
     if (this.phase === 'closing') this.#beat(nowMs);
   }
 
@@ -258,12 +268,15 @@ export class Connection {
     }
     this.#silentMs += this.#intervalMs;
     this.#heartbeatAtMs = nowMs + this.#intervalMs;
+    // A side that closes has little time, and if all its heartbeats are lost, its peer waits for `deadAfterMs`.
+    if (this.phase !== 'closing' || this.#silentMs >= closingMs)
+      this.#retryMs = Math.min(heartbeatMs, 2 * this.#retryMs);
     this.#sendHeartbeat();
   }
 
   get #intervalMs(): number {
     const isSettled = this.phase === 'open' && this.#sender.status().state === 'open';
-    return Math.min(isSettled ? heartbeatMs : retryMs, this.#settings.deadAfterMs / 10);
+    return Math.min(isSettled ? heartbeatMs : this.#retryMs, this.#settings.deadAfterMs / 10);
   }
 
   status(): StreamStatus {

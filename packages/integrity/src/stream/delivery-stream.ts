@@ -46,6 +46,8 @@ type Callback = (error?: Error | null) => void;
 
 /** While the reader pauses, this many blocks are joined, so that small blocks cost little more than their bytes. */
 const joinedBlocks = 1024;
+/** Bytes count as read once they are pushed. With larger chunks, a slow reader would seem to keep up, and hold more. */
+const chunkBytesMax = 2 ** 17;
 /** Number of turns after which a TLS socket has seen a short write complete. */
 const tlsWriteTurns = 3;
 
@@ -221,6 +223,7 @@ export class DeliveryStream extends Duplex {
   override _read(): void {
     this.#wantsData = true;
     if (this.#hasUnread) this.#scheduleTurn();
+    else this.#connection.noteWaitingReader(performance.now());
   }
 
   get #hasUnread(): boolean {
@@ -308,7 +311,9 @@ export class DeliveryStream extends Duplex {
     if (this.#wantsData || connection.delivered.length >= joinedBlocks) {
       const received = Buffer.concat(connection.delivered.splice(0));
       const parts = this.#tls === 'open' ? splitOffTlsAlert(received) : [received];
-      for (const part of parts) if (part.length > 0) unread.push(part);
+      for (const part of parts)
+        for (let start = 0; start < part.length; start += chunkBytesMax)
+          unread.push(part.subarray(start, start + chunkBytesMax));
     }
     for (let chunk = unread.at(0); chunk !== undefined && this.#wantsData; chunk = unread.at(0)) {
       if (this.#delayIfAlert(chunk)) break;
@@ -318,7 +323,7 @@ export class DeliveryStream extends Duplex {
       this.#wantsData = false;
       if (this.push(chunk)) this.#wantsData = true;
     }
-    connection.setRead(this.#readBytes);
+    connection.setRead(this.#readBytes, performance.now());
     if (!connection.hasReceivedAll || this.#hasUnread || this.#isEndPushed) return;
     this.#isEndPushed = true;
     this.push(null);

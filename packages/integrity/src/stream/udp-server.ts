@@ -2,7 +2,7 @@
 import type { RemoteInfo, Socket } from 'node:dgram';
 import { SynodError } from '@synod/core';
 import { guarded, parseFunction, parseKnown, timerDelayMs } from '@synod/core/toolkit';
-import { bufferBytes } from './connection.js';
+import { bufferBytesMin } from './buffer-size.js';
 import { Cookies } from './cookies.js';
 import {
   DeliveryStream,
@@ -123,7 +123,7 @@ class Server implements UdpServer {
     if (to === 0) {
       // Without an answer the client keeps trying, and so reaches the next server on this port.
       if (this.#isClosing) return;
-      this.#send(encodeStateless('connecting', this.#cookies.issue(key, from), from, bufferBytes), source);
+      this.#send(encodeStateless('connecting', this.#cookies.issue(key, from), from, bufferBytesMin), source);
     } else if (phase === 'open' && !this.#isClosing && this.#cookies.redeem(key, from, to)) {
       // An earlier client at this address no longer exists.
       client?.stream.receive(encodeStateless('closed', client.clientId, client.serverId));
