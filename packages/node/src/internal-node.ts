@@ -44,7 +44,13 @@ import { MemberService } from './members/member-service.js';
 import type { InternalNodeOptions, NodeTiming, TimedSettings } from './node-options.js';
 import type { NodeSettings } from './settings/settings.js';
 import type { NodeState } from './shared-parts/lifecycle.js';
-import { countersOf, type NodeCounters, type NodeStatus, statusOf } from './status/node-status.js';
+import {
+  countersOf,
+  type LoopStatus,
+  type NodeCounters,
+  type NodeStatus,
+  statusOf,
+} from './status/node-status.js';
 import { describeWaiting, type PeerProblems, waitingReport } from './status/waiting-report.js';
 
 /** Maximum time to wait until another node has taken over the leadership, in milliseconds. */
@@ -420,11 +426,20 @@ export class InternalNode<Result> implements ClusterNode<Result> {
       this.leader !== undefined &&
       !status.diverged &&
       status.stall === undefined;
-    const peers = this.knownPeers().map(({ id }) => id);
-    const reason = this.ended.aborted
-      ? this.ended.reason.message
-      : describeWaiting(status, isRemoved, peers, this.#problems);
+    const reason = this.ended.aborted ? this.ended.reason.message : this.#describeWaiting(status, isRemoved);
     return Object.assign(status, { isReady: isServing && isMember && this.#hasCaughtUp, isRemoved, reason });
+  }
+
+  #describeWaiting(status: LoopStatus, isRemoved: boolean): string | undefined {
+    const peers = this.knownPeers().map(({ id }) => id);
+    const reason = describeWaiting(status, isRemoved, peers, this.#problems);
+    if (isRemoved) return reason;
+    const awaited = [...peers, ...(status.wantedVoters?.waitsFor ?? [])];
+    const missing = awaited.filter((id) => id !== this.id && !status.connected.includes(id));
+    const cause = this.#addresses.explainUnreachable(missing);
+    if (reason === undefined || cause === undefined) return reason ?? cause;
+    // The explanation of a node that is not admitted may end with the cause already.
+    return reason.includes(cause) ? reason : `${reason}. ${cause}`;
   }
 
   metrics(): NodeCounters {

@@ -63,7 +63,7 @@ export {
   prepareApplicationNode,
 } from './system/application-node.js';
 export { describeCluster } from './system/join-route.js';
+export { isLoopback } from './system/loopback-name.js';
 export { warn, warnOfFailure, warnOfLowMemory } from './system/node-warnings.js';
 export { simulated, simulatedParts } from './system/simulated-parts.js';
-export { isLoopback } from './system/system-platform.js';
 export { WorkQueue } from './tasks/scheduler.js';

@@ -114,6 +114,7 @@ async function openPlatform(
       ),
     insecureAllowAnyPeer: peerSecurity.allowsAnyPeer,
     limits: host.transportLimits,
+    program: options.program,
   });
   if (platform.isUnprotected) observer.publish({ type: 'unprotected', message: unprotected });
   return platform;

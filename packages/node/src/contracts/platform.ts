@@ -116,6 +116,8 @@ export interface PeerNetwork {
   saveMembers(members: SavedMembers): Promise<void>;
   /** Replaces the peers of the transport. */
   updatePeers(peers: Peers): void;
+  /** Says why the peers at some of these addresses cannot reach this node, and what to do, if a cause is known. */
+  explainUnreachable?(from: readonly string[]): string | undefined;
   /**
    * Sends a request to the member at an address. The transport need not be started.
    *

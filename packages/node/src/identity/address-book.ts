@@ -177,6 +177,15 @@ export class AddressBook {
     return [...new Set(ids)].filter((id) => id !== this.#id).map((id) => ({ id, address: this.of(id).peer }));
   }
 
+  /**
+   * Says why some peers cannot reach this node, and what to do, if a cause is known.
+   *
+   * @param peers - Default: all to which this node connects.
+   */
+  explainUnreachable(peers = this.wanted()): string | undefined {
+    return this.#platform.network?.explainUnreachable?.(peers.flatMap((id) => this.of(id).peer ?? []));
+  }
+
   /** Connects to the members that a join request has returned. */
   receive(known: KnownMembers): void {
     this.#known = known;

@@ -22,6 +22,7 @@ import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { Lifecycle } from '../shared-parts/lifecycle.js';
 import type { Marks } from '../storage-faults/marks.js';
 import { isStorageFull } from '../storage-faults/marks.js';
+import type { AddressBook } from './address-book.js';
 import { Admission, answerHello, IncarnationCorrections } from './admission.js';
 import { completeEpoch, foundedEpoch } from './epoch.js';
 
@@ -36,12 +37,16 @@ interface Dependencies {
   readonly lifecycle: Lifecycle;
   readonly driver: EngineDriver;
   readonly marks: Marks;
+  readonly addresses: AddressBook;
   /** Called when the admission has become durable, which may have completed the epoch. */
   readonly onAdmitted: (isEpochNew: boolean) => void;
 }
 
 /** Names of the marks that keep a node from starting. */
 export const lossMarks = ['lost', 'wiped'] as const;
+
+/** What an empty node waits for until its peers have answered or failed for the first time. */
+const asking = 'it asks its peers';
 
 /** The incarnations of one node and its peers. */
 export class Incarnations {
@@ -72,7 +77,7 @@ export class Incarnations {
     this.identity = identity;
     this.admission = new Admission(id, founders, storage.incarnations.admitted);
     this.corrections = new IncarnationCorrections(storage.incarnations, transport);
-    this.search = isSearching ? 'it asks its peers. Start the other nodes' : undefined;
+    this.search = isSearching ? asking : undefined;
     // Founders on wiped disks cannot tell that their cluster exists and has grown, so its members need time to reach them.
     this.#delayMs = this.canFoundAlone ? probedWithinMs : 0;
   }
@@ -111,15 +116,21 @@ export class Incarnations {
   waitsFor(): string {
     const { id } = this.identity;
     const { acceptances, acceptancesNeeded } = this.admission;
-    if (this.search !== undefined) return `${id} is empty and has not found its cluster yet: ${this.search}`;
+    const search = this.search === asking ? `${asking}. ${this.adviceOnMissingPeers}` : this.search;
+    if (search !== undefined) return `${id} is empty and has not found its cluster yet: ${search}`;
     if (acceptances >= acceptancesNeeded && this.#delayMs > 0)
       return `${id} founds a new cluster in ${this.#delayMs} ms, unless a member of an existing one reaches it`;
     if (acceptances >= acceptancesNeeded)
       return `${id} was accepted by enough voters and is recording its admission`;
     return (
       `${id} does not take part yet: at its first start ${acceptancesNeeded} other voters must accept it, but only ` +
-      `${acceptances} did. Start the other nodes`
+      `${acceptances} did. ${this.adviceOnMissingPeers}`
     );
+  }
+
+  /** What to do if peers do not answer. */
+  get adviceOnMissingPeers(): string {
+    return this.#deps.addresses.explainUnreachable() ?? 'Start the other nodes';
   }
 
   /**

@@ -187,7 +187,8 @@ export class ClusterSearch {
     if (obstacles.size > 0) {
       const rule = 'a new cluster is founded only when all listed nodes are empty and have the same list';
       const details = [...obstacles.values()].sort().join('; ');
-      return this.#wait([...obstacles.keys()].sort(), `${rule}, but ${details}. Start the other nodes`);
+      const advice = this.#deps.incarnations.adviceOnMissingPeers;
+      return this.#wait([...obstacles.keys()].sort(), `${rule}, but ${details}. ${advice}`);
     }
     this.#isFounding = true;
     this.#deps.enterCluster(voters);

@@ -87,7 +87,19 @@ function createIdentityParts(
   const probedWithinMs = network?.probedWithinMs ?? 0;
   const peerAddresses = new PeerAddresses(marks, addresses);
   const incarnations = new Incarnations(
-    { id, tickMs, probedWithinMs, storage, transport, events, lifecycle, driver, marks, onAdmitted },
+    {
+      id,
+      tickMs,
+      probedWithinMs,
+      storage,
+      transport,
+      events,
+      lifecycle,
+      driver,
+      marks,
+      addresses,
+      onAdmitted,
+    },
     identity,
     node.createEngine !== undefined,
   );

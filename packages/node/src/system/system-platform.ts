@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { BlockList, isIP } from 'node:net';
+import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, type NodeId, Random, SynodError } from '@synod/core';
 import { describeValue, type Optional, parseKnown } from '@synod/core/toolkit';
@@ -36,11 +36,13 @@ import {
   systemScheduler,
 } from '../resource-limits/paced-input.js';
 import { processMemory } from '../resource-limits/process-memory.js';
+import type { Program } from '../settings/setting.js';
 import { limitTask } from '../tasks/limit-task.js';
 import { loadCode } from '../tasks/load-code.js';
 import { systemClock, systemDefer } from '../tasks/system-clock.js';
 import { typedSystemError } from '../tasks/system-errors.js';
 import { askToJoin, JoinRoute, type PeerCredentials } from './join-route.js';
+import { isLoopback, LoopbackName } from './loopback-name.js';
 
 /** Options of {@link openSystemPlatform}. */
 export interface SystemPlatformOptions extends PeerCredentials {
@@ -65,6 +67,12 @@ export interface SystemPlatformOptions extends PeerCredentials {
   readonly limits?: Optional<TransportLimits> | undefined;
   /** Time between the transport's heartbeats in milliseconds. A peer is considered dead after three. Default 1000. */
   readonly heartbeatMs?: number | undefined;
+  /**
+   * Selects the spelling of settings in advice. Default `library`.
+   *
+   * @internal
+   */
+  readonly program?: Program | undefined;
 }
 
 /** A platform with the real disk and network. */
@@ -139,6 +147,7 @@ const optionNames: readonly (keyof SystemPlatformOptions)[] = [
   'insecureAllowAnyPeer',
   'limits',
   'heartbeatMs',
+  'program',
 ];
 
 /**
@@ -182,6 +191,7 @@ export async function openSystemPlatform(
     openDirectory(options, (event) => listener(event), signal),
   );
   let addresses = new Map<NodeId, string>();
+  const loopbackName = loopbackNameOf(options);
   const network: PeerNetwork = {
     get address() {
       const url =
@@ -195,7 +205,9 @@ export async function openSystemPlatform(
     updatePeers: (updated) => {
       transport.updatePeers(updated);
       addresses = new Map(Object.entries(updated));
+      loopbackName?.lookUp(Object.values(updated));
     },
+    explainUnreachable: (from) => loopbackName?.explain(transport.address, from),
     askToJoin: (address, request, signal) => askToJoin(address, request, { token, tls }, signal),
     onJoin: (answer) => {
       route.answer = answer;
@@ -288,14 +300,13 @@ function exposedHost({ listen, address, token, tls }: SystemPlatformOptions): st
   return hosts.find((host) => !isLoopback(host));
 }
 
-/** Returns whether only this machine can reach a host: `localhost`, 127.0.0.0/8 or ::1. */
-export function isLoopback(host: string): boolean {
-  const family = isIP(host);
-  if (family === 0) return host === 'localhost';
-  const loopback = new BlockList();
-  loopback.addSubnet('127.0.0.0', 8);
-  loopback.addAddress('::1', 'ipv6');
-  return loopback.check(host, family === 4 ? 'ipv4' : 'ipv6');
+/** Returns `undefined` unless the node listens only on a host name, and perhaps on loopback addresses. */
+function loopbackNameOf({ id, listen, program }: SystemPlatformOptions): LoopbackName | undefined {
+  if ('server' in listen) return undefined;
+  const { host = '127.0.0.1', additional = [] } = listen;
+  const isName = isIP(host) === 0 && !isLoopback(host);
+  const hasOtherAddress = additional.some((each) => !isLoopback(each.host));
+  return isName && !hasOtherAddress ? new LoopbackName(id, host, program) : undefined;
 }
 
 /** Paces a connection to the peer port, which is anonymous until its upgrade ends the pacing. */

@@ -1,0 +1,62 @@
+/**
+ * Notices that a node listens on a host name that is a loopback address on its own machine, while its peers are on other
+ * machines. Debian and Ubuntu often resolve a machine's own name to 127.0.1.1.
+ */
+import dns from 'node:dns';
+import { BlockList, isIP } from 'node:net';
+import type { NodeId } from '@synod/core';
+import type { ListenAddress } from '@synod/transport-ws';
+import type { Program } from '../settings/setting.js';
+import { spellSetting } from '../settings/settings.js';
+
+/** The check of a node that listens on a host name. */
+export class LoopbackName {
+  readonly #id: NodeId;
+  readonly #name: string;
+  readonly #program: Program | undefined;
+  /** Whether each host is another machine. It is `false` until the lookup has ended. */
+  readonly #isRemoteByHost = new Map<string, boolean>();
+
+  constructor(id: NodeId, name: string, program: Program | undefined) {
+    this.#id = id;
+    this.#name = name;
+    this.#program = program;
+  }
+
+  /**
+   * Returns the cause and its remedy, if the peers at some of the addresses cannot reach this node.
+   *
+   * @param bound - Where the transport listens.
+   */
+  explain(bound: ListenAddress | undefined, addresses: readonly string[]): string | undefined {
+    if (bound === undefined || !isLoopback(bound.host)) return undefined;
+    const hosts = this.lookUp(addresses);
+    if (!hosts.some((host) => this.#isRemoteByHost.get(host))) return undefined;
+    return (
+      `Other machines cannot reach ${this.#id}, because it listens on ${this.#name}, which is the loopback address ` +
+      `${bound.host} on this machine: set ${spellSetting('listen', this.#program)} to 0.0.0.0 or this machine's IP ` +
+      `address with port ${bound.port}, or correct ${this.#name} in /etc/hosts, and restart ${this.#id}`
+    );
+  }
+
+  /** Returns the hosts of the addresses, and starts to resolve those that are new. */
+  lookUp(addresses: readonly string[]): string[] {
+    const hosts = addresses.map((address) => new URL(address).hostname.replace(/^\[|\]$/g, ''));
+    for (const host of hosts) {
+      if (this.#isRemoteByHost.has(host)) continue;
+      this.#isRemoteByHost.set(host, false);
+      dns.lookup(host, (error, ip) => this.#isRemoteByHost.set(host, error !== null || !isLoopback(ip)));
+    }
+    return hosts;
+  }
+}
+
+/** Returns whether only this machine can reach a host: `localhost`, 127.0.0.0/8 or ::1. */
+export function isLoopback(host: string): boolean {
+  const family = isIP(host);
+  if (family === 0) return host === 'localhost';
+  const loopback = new BlockList();
+  loopback.addSubnet('127.0.0.0', 8);
+  loopback.addAddress('::1', 'ipv6');
+  return loopback.check(host, family === 4 ? 'ipv4' : 'ipv6');
+}
