@@ -65,6 +65,6 @@ export {
 export { describeCluster } from './system/join-route.js';
 export { failureOf, reportFailure, withAdviceOfNode } from './system/node-failure.js';
 export { warn, warnOfLowMemory } from './system/node-warnings.js';
+export { isLoopback } from './system/loopback-name.js';
 export { simulated, simulatedParts } from './system/simulated-parts.js';
-export { isLoopback } from './system/system-platform.js';
 export { WorkQueue } from './tasks/scheduler.js';
