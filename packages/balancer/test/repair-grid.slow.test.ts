@@ -36,7 +36,7 @@ const grid: readonly (readonly [string, Situation, secondsMax: number])[] = [
   ['a restart of 2 s', { fault: refuses, seconds: 2 }, 3],
   ['a restart of 7 s', { fault: refuses, seconds: 7 }, 6],
   ['a restart of one of six', { fault: refuses, seconds: 2, servers: 6 }, 6],
-  ['a minute down', { fault: refuses, seconds: 60 }, 12],
+  ['a minute down', { fault: refuses, seconds: 60 }, 15],
   ['a hang of 7 s', { fault: hangs, seconds: 7 }, 18],
   ['status 500', { fault: answers500, seconds: 30 }, 5],
   ['status 500, with open streams', { fault: answers500, seconds: 30, streams: 2 }, 5],
@@ -66,7 +66,7 @@ it.each(grid)('a server gets its share again after %s', (name, situation, second
 });
 
 it.each([
-  ['hangs', hangs, 4],
+  ['hangs', hangs, 5],
   ['refuses connections', refuses, 24],
 ])('a server that %s for five minutes gets few trials', (name, fault, trialsMax) => {
   const trialsOf = (strategy: Strategy, rate: number) => {

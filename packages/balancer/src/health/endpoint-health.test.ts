@@ -86,12 +86,10 @@ describe('an endpoint that fails several times in a row', () => {
     expect(fleet.serve(20, () => false).get('a')).toBe(2);
   });
 
-  it.each([
-    [1, [1, 2, 3, 4, 5, 6]],
-    [100, [4, 16, 46, 76, 106, 136, 166, 196, 226, 256, 286, 300, 300]],
-  ])(
-    'is ejected for longer after each trial that fails in %i ms, up to five minutes',
-    (failureMs, seconds) => {
+  it.each([1, 2000])(
+    'is ejected twice as long after each trial that fails in %i ms, in steps of at most 30 s, up to five minutes',
+    (failureMs) => {
+      const seconds = [1, 2, 4, 8, 16, 32, 62, 92, 122, 152, 182, 212, 242, 272, 300, 300];
       const fleet = new Fleet();
       const fails = (id: string) => id === 'a';
       fleet.serve(50, fails, failureMs);
@@ -112,6 +110,21 @@ describe('an endpoint that fails several times in a row', () => {
     fleet.serve(50, (id) => id === 'a');
     const lengths = fleet.events.flatMap((event) => (event.type === 'ejected' ? [event.forMs] : []));
     expect(lengths).toEqual([1000, 1000]);
+  });
+
+  it.each([
+    ['keeps its ejections while it fails now and then', 10_000, 16_000, 5],
+    ['forgets them during a long pause after a failure', 600_000, 1000, 1],
+  ])('%s', (_, gapMs, forMs, ejections) => {
+    const fleet = new Fleet({}, ['a', 'b']);
+    for (fleet.nowMs of [0, 1000, 3000, 7000]) fleet.serve(10, (id) => id === 'a');
+    for (fleet.nowMs = 15_000; fleet.nowMs < 100_000; fleet.nowMs += gapMs) {
+      fleet.serve(2, () => false);
+      fleet.serve(2, (id) => id === 'a');
+    }
+    fleet.serve(10, (id) => id === 'a');
+    expect(fleet.events.at(-1)).toMatchObject({ type: 'ejected', forMs });
+    expect(fleet.health.status()[0]).toMatchObject({ ejections });
   });
 });
 
@@ -149,9 +162,9 @@ describe('outlier detection at the end of an interval', () => {
     fleet.nowMs = 10_000;
     fleet.serve(1, () => false);
     expect(fleet.events).toEqual([
-      { type: 'ejected', id: 'c', nowMs: 10_000, reason: 'successRate', forMs: 4000 },
+      { type: 'ejected', id: 'c', nowMs: 10_000, reason: 'successRate', forMs: 1000 },
     ]);
-    expect(fleet.health.status()[2]).toMatchObject({ successRate: 0.75, ejectedUntilMs: 14_000 });
+    expect(fleet.health.status()[2]).toMatchObject({ successRate: 0.75, ejectedUntilMs: 11_000 });
   });
 
   it('ejects none with 99 requests or four endpoints', () => {

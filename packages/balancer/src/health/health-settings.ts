@@ -14,14 +14,13 @@ export interface EjectionOptions {
    */
   readonly successRate?: SuccessRateOptions | false | undefined;
   /**
-   * Interval, in milliseconds, at which success rates are evaluated. Each interval in which an endpoint works halves
-   * the duration from which its next ejection grows. Default 10,000.
+   * Interval, in milliseconds, at which success rates are evaluated. Each interval in which an endpoint has no failure
+   * halves the duration from which its next ejection grows. Default 10,000.
    */
   readonly intervalMs?: number | undefined;
   /**
-   * Duration of the first ejection after quick failures, such as refused connections, in milliseconds. Each further one
-   * is longer by this much. After a timeout, a broken answer or a low success rate, an ejection lasts four times as
-   * long as the previous one, or as this value, but grows by at most 30 times this value. Default 1,000.
+   * Duration of the first ejection, in milliseconds. Each further one lasts twice as long as the previous one, but
+   * grows by at most 30 times this value. Default 1,000.
    */
   readonly ejectionMs?: number | undefined;
   /** Maximum duration of an ejection, in milliseconds; at least `ejectionMs`. Default 300,000. */
