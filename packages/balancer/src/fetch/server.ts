@@ -57,7 +57,16 @@ export function endpointsOf(servers: readonly (string | URL | Server)[]): readon
   });
 }
 
+/** Matches a second URL after a separator, and a separator in the host. `URL` accepts most of these as one address. */
+const severalAddresses = /[,;\s]https?:\/\/|^https?:\/\/[^/@]*[,;][^/@]*(\/|$)/i;
+
 function parse(address: unknown): URL {
+  if (severalAddresses.test(String(address).trim())) {
+    // The message omits the value, because it can contain a password.
+    throw new InvalidArgumentError(
+      'a server address contains several addresses: pass a list with one element for each, such as ["http://10.0.0.1:8080", "http://10.0.0.2:8080"]',
+    );
+  }
   const url = URL.canParse(String(address)) ? new URL(String(address)) : undefined;
   if (url === undefined || !['http:', 'https:'].includes(url.protocol)) {
     throw new InvalidArgumentError(
