@@ -43,6 +43,7 @@ export interface BalancerOptions<E extends Endpoint = Endpoint> {
 }
 
 const resultsOfAnswers = ['success', 'error', 'cancelled'];
+const booleans = [true, false];
 
 const none = {
   empty: Object.freeze<NoEndpoint>({ type: 'none', reason: 'empty' }),
@@ -150,9 +151,8 @@ export class Balancer<E extends Endpoint = Endpoint> {
     const row = this.#table.rows[pick.slot];
     if (!row?.isListed) return true;
     this.#health?.answered?.(pick.slot);
-    if (result !== 'success') return true;
-    row.statistics.errorsInARow = 0;
-    this.#strategy.answered?.(pick.slot);
+    row.statistics.answered(result);
+    if (result === 'success') this.#strategy.answered?.(pick.slot);
     return true;
   }
 
@@ -162,17 +162,12 @@ export class Balancer<E extends Endpoint = Endpoint> {
    *
    * @param pick - The pick that {@link Balancer.pick} returned.
    * @returns `false`, without any effect, when the pick has already ended or belongs to another balancer.
-   * @throws InvalidArgumentError when the result is not one of the allowed values; the pick is then still in
+   * @throws InvalidArgumentError when the outcome is not valid; the pick is then still in
    * flight. Exceptions of a custom strategy or health policy are passed on after the pick has ended.
    */
   done(pick: Pick<E>, outcome: Outcome): boolean {
     checkPick(pick);
-    const { result } = parseObject(outcome, 'outcome');
-    if (result !== 'success' && result !== 'error' && result !== 'failure' && result !== 'cancelled') {
-      throw new InvalidArgumentError(
-        `the result of a pick is ${describeValue(result)}: it must be "success", "error", "failure" or "cancelled"`,
-      );
-    }
+    checkOutcome(parseObject(outcome, 'outcome'));
     if (!pick.end(this)) return false;
     const nowMs = this.#clock.lenientAt(outcome.nowMs);
     const { slot } = pick;
@@ -180,7 +175,8 @@ export class Balancer<E extends Endpoint = Endpoint> {
     const row = this.#table.rows[slot];
     if (!row?.isListed) return true;
     const latencyMs = latencyOf(pick, outcome, nowMs);
-    row.statistics.add(result, latencyMs);
+    row.statistics.add(outcome, latencyMs, pick.isAnswered);
+    const result = outcome.isExcused ? 'cancelled' : outcome.result;
     try {
       this.#strategy.ended?.(slot, result, latencyMs, nowMs, pick);
     } finally {
@@ -289,6 +285,16 @@ function checkContext({ key, excluded }: PickContext): void {
     throw new InvalidArgumentError(`excluded is ${describeValue(excluded)}: it must be an array of ids`);
   // An endpoint in place of its id would exclude nothing, and the retry could go to the same endpoint.
   for (const id of excluded) parseString(id, 'an id in excluded');
+}
+
+function checkOutcome({ result, cause, isExcused }: Outcome): void {
+  if (result !== 'success' && result !== 'error' && result !== 'failure' && result !== 'cancelled') {
+    throw new InvalidArgumentError(
+      `the result of a pick is ${describeValue(result)}: it must be "success", "error", "failure" or "cancelled"`,
+    );
+  }
+  if (cause !== undefined) parseString(cause, 'cause');
+  if (isExcused !== undefined) parseChoice(isExcused, 'isExcused', booleans);
 }
 
 function latencyOf(pick: Pick, { latencyMs }: Outcome, nowMs: number): number {

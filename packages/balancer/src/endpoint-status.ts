@@ -15,7 +15,10 @@ export interface EndpointStatus<E extends Endpoint = Endpoint> {
    * retries and the requests that no other can take. Requests in flight can move the traffic further.
    */
   readonly effectiveWeight: number;
-  /** Why the endpoint gets the traffic that it gets, as a sentence for people. The wording may change in any release. */
+  /**
+   * Why the endpoint gets the traffic that it gets, and the {@link Outcome.cause} of a recent failure, as text for people.
+   * The wording may change in any release.
+   */
   readonly reason: string;
   /** Picks of this endpoint that have not ended. */
   readonly inFlight: number;
@@ -37,14 +40,22 @@ export interface Explanation {
 }
 
 const latencySamples = 8;
-/** Shorter series of errors are not mentioned. */
-const errorsInARowMin = 5;
+/** Shorter series of errors or of cancelled requests are not mentioned. */
+const inARowMin = 5;
+/** Number of later requests after which a failure is no longer mentioned. It can still explain an ejection for longer. */
+const requestsToForget = { inUse: 5, notInUse: 100 };
 
 /** Results and latency of the requests of one endpoint. */
 export class RequestStatistics {
   readonly requests = { success: 0, error: 0, failure: 0, cancelled: 0 };
   /** Errors and failures since the latest success, or the beginning of one. */
-  errorsInARow = 0;
+  #errorsInARow = 0;
+  /** Cause of the latest error or failure. */
+  #errorCause: string | undefined;
+  #requestsSinceError = 0;
+  /** Requests in a row that were cancelled with a cause, and the latest of these causes. */
+  #cancelledInARow = 0;
+  #cancelCause = '';
   #samples = 0;
   #meanMs = 0;
 
@@ -53,13 +64,55 @@ export class RequestStatistics {
     return this.#samples === 0 ? undefined : this.#meanMs;
   }
 
+  /** Records the beginning of an answer, which may never end. */
+  answered(result: Outcome['result']): void {
+    if (result !== 'error') this.#requestsSinceError++;
+    if (result !== 'success') return;
+    this.#errorsInARow = 0;
+    this.#cancelledInARow = 0;
+  }
+
   /** Counts a request that has ended. */
-  add(result: Outcome['result'], latencyMs: number): void {
+  add({ result, cause }: Outcome, latencyMs: number, wasAnswered: boolean): void {
     this.requests[result]++;
-    if (result === 'cancelled') return;
-    this.errorsInARow = result === 'success' ? 0 : this.errorsInARow + 1;
+    if (!wasAnswered) this.#requestsSinceError++;
+    if (result === 'cancelled') return this.#addCancelled(cause);
+    this.#cancelledInARow = 0;
+    if (result === 'success') this.#errorsInARow = 0;
+    else this.#addError(cause);
     this.#samples = Math.min(latencySamples, this.#samples + 1);
     this.#meanMs += (latencyMs - this.#meanMs) / this.#samples;
+  }
+
+  /**
+   * Returns sentences about the recent requests that did not succeed. They do not always reduce a weight: they may be
+   * excused, the strategy may ignore them, or all endpoints may have them.
+   *
+   * @param isInUse - Whether the health policy lets the endpoint get requests.
+   */
+  explain(isInUse: boolean): readonly string[] {
+    const sentences: string[] = [];
+    if (this.#cancelledInARow >= inARowMin)
+      sentences.push(
+        `Its last ${this.#cancelledInARow} requests were rejected or aborted: ${this.#cancelCause}.`,
+      );
+    else if (isInUse && this.#errorsInARow >= inARowMin)
+      sentences.push(`Its last ${this.#errorsInARow} requests failed.`);
+    const isRecent = this.#requestsSinceError < requestsToForget[isInUse ? 'inUse' : 'notInUse'];
+    if (isRecent && this.#errorCause !== undefined) sentences.push(`Latest failure: ${this.#errorCause}.`);
+    return sentences;
+  }
+
+  #addCancelled(cause: string | undefined): void {
+    if (cause === undefined) return;
+    this.#cancelledInARow++;
+    this.#cancelCause = cause;
+  }
+
+  #addError(cause: string | undefined): void {
+    this.#errorsInARow++;
+    this.#errorCause = cause;
+    this.#requestsSinceError = 0;
   }
 }
 
@@ -75,9 +128,7 @@ export function explainTraffic(
   const strategy = share === 0 ? undefined : ofStrategy;
   const reasons = [health, strategy?.reason].filter((reason) => reason !== undefined);
   if (reasons.length === 0) reasons.push('Has its full weight.');
-  // Errors do not always reduce a weight: the strategy may ignore them, or all endpoints may have them.
-  const { errorsInARow } = statistics;
-  if (share > 0 && errorsInARow >= errorsInARowMin) reasons.push(`Its last ${errorsInARow} requests failed.`);
+  reasons.push(...statistics.explain(share > 0));
   return { effectiveWeight: strategy?.effectiveWeight ?? weight * share, reason: reasons.join(' ') };
 }
 

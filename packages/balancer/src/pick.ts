@@ -32,6 +32,16 @@ export interface Outcome {
   readonly nowMs: number;
   /** Latency of the endpoint in milliseconds. Default: the time since the pick. */
   readonly latencyMs?: number | undefined;
+  /**
+   * Why the request did not succeed, in a few words, such as `connection refused`. `status()` shows it in its `reason`,
+   * so it should contain no secrets. Default: no cause is shown.
+   */
+  readonly cause?: string | undefined;
+  /**
+   * Whether the result is not the fault of the endpoint, such as a failure that this request has on every endpoint.
+   * `status()` counts the result, but strategy and health treat the request as `cancelled`. Default `false`.
+   */
+  readonly isExcused?: boolean | undefined;
 }
 
 /**

@@ -81,8 +81,9 @@ export function startAttempt(
     attemptTimeoutMs === undefined
       ? undefined
       : afterCallTimeout(systemClock, attemptTimeoutMs, () => {
-          exchange.ended('failure');
-          own?.abort(new DOMException(`no response within ${attemptTimeoutMs} ms`, 'TimeoutError'));
+          const error = new DOMException(`no response within ${attemptTimeoutMs} ms`, 'TimeoutError');
+          exchange.ended('failure', error);
+          own?.abort(error);
         });
   const send = async (): Promise<AttemptResult> => {
     let response: Response | undefined;
@@ -97,12 +98,12 @@ export function startAttempt(
       // If the request did not pass through the observed dispatcher, the cause of the error is unknown. The error
       // counts as a failure of the server, because the arguments were already validated.
       const isUnknown = response === undefined && !observer.isUsed && outgoing.signal?.aborted !== true;
-      exchange.ended(isUnknown ? 'failure' : 'cancelled');
+      exchange.ended(isUnknown ? 'failure' : 'cancelled', error);
       if (response !== undefined) discard(response);
       return {
         type: 'error',
         error,
-        isServerFault: exchange.result === 'failure',
+        isServerFault: exchange.verdict === 'failure',
         wasNeverSent:
           response === undefined && (observer.isUsed ? !observer.hasStarted : wasNeverSent(error, origin)),
       };

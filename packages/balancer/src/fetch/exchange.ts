@@ -5,12 +5,21 @@
  */
 import type { Outcome, Pick } from '../pick.js';
 import type { RequestLine } from './bad-urls.js';
+import { describeError, isTimeout } from './causes.js';
 import type { ServerEndpoint } from './server.js';
 import type { Destination, Probe } from './server-set.js';
 import type { Balancing } from './settings.js';
 
-/** How a request to a server ended: as {@link Outcome.result} defines it, or because the caller's time limit passed. */
-export type ExchangeEnd = Outcome['result'] | 'timeout';
+/**
+ * How a request to a server ended.
+ *
+ * - `success`: the response has arrived completely, whatever its status.
+ * - `failure`: an error of the server or the network.
+ * - `localFailure`: any other error, such as a lack of file descriptors.
+ * - `timeout`: the caller's time limit passed.
+ * - `cancelled`: the caller aborted it for another reason.
+ */
+export type ExchangeEnd = 'success' | 'failure' | 'localFailure' | 'timeout' | 'cancelled';
 
 /** An answer that has been open for longer is a stream. How it ends says nothing about the server. In milliseconds. */
 const streamMs = 5000;
@@ -28,8 +37,8 @@ export class Exchange {
   latencyMs: number | undefined;
   /** Whether the server has answered with a status that counts as a failure. */
   hasFailingStatus = false;
-  /** How the request ended; `undefined` while it is in flight. */
-  result: Outcome['result'] | undefined;
+  /** What the request says about the server; `undefined` while it is in flight. */
+  verdict: Outcome['result'] | undefined;
 
   /**
    * @param pick - The balancer's choice of server. It is reported to the balancer as done when the exchange ends.
@@ -59,7 +68,7 @@ export class Exchange {
    * @throws Any exception that the caller's `isFailure` throws.
    */
   statusReceived(status: number): void {
-    if (status < 200 || this.result !== undefined) return;
+    if (status < 200 || this.verdict !== undefined) return;
     this.latencyMs = this.#balancing.nowMs() - this.#startedAtMs;
     this.#status = status;
     this.hasFailingStatus = this.#balancing.isFailure(status);
@@ -80,35 +89,29 @@ export class Exchange {
    *
    * @param end - How the request ended. If the status code counted as a failure, a failure is reported regardless of
    *   this value.
+   * @param error - The error of a failure.
    */
-  ended(end: ExchangeEnd): void {
-    if (this.result !== undefined) return;
-    this.result = 'cancelled';
+  ended(end: ExchangeEnd, error?: unknown): void {
+    if (this.verdict !== undefined) return;
+    this.verdict = 'cancelled';
     this.#probe?.ended();
-    const latencyMs = this.latencyMs;
-    this.#balancing.runGuarded(() => {
+    const { balancer, servers, runGuarded } = this.#balancing;
+    runGuarded(() => {
       const nowMs = this.#balancing.nowMs();
-      const result = this.#judge(
-        end === 'cancelled' && isTimeout(this.#signal?.reason) ? 'timeout' : end,
+      const actualEnd = end === 'cancelled' && isTimeout(this.#signal?.reason) ? 'timeout' : end;
+      const verdict = this.#judge(actualEnd, nowMs);
+      this.verdict = verdict;
+      const result = verdict === 'cancelled' ? this.#excusedResult(actualEnd) : verdict;
+      const isBadUrl = this.#isBadUrl(verdict, nowMs);
+      balancer.done(this.#pick, {
+        result,
+        isExcused: isBadUrl || result !== verdict,
+        cause: result === 'success' ? undefined : this.#cause(actualEnd, error),
         nowMs,
-      );
-      this.result = result;
-      this.#balancing.balancer.done(this.#pick, {
-        result: this.#excuseBadUrl(result, nowMs),
-        nowMs,
-        latencyMs,
+        latencyMs: this.latencyMs,
       });
-      if (result === 'failure') this.#balancing.servers.failed(this.#pick.endpoint, nowMs);
+      if (verdict === 'failure') servers.failed(this.#pick.endpoint, nowMs);
     });
-  }
-
-  /** Returns the result for the balancer, in which the failure of a bad URL does not count. */
-  #excuseBadUrl(result: Outcome['result'], nowMs: number): Outcome['result'] {
-    const { badUrls } = this.#balancing;
-    const { id } = this.#pick.endpoint;
-    if (result === 'failure') return badUrls.failed(id, this.#request, nowMs) ? 'cancelled' : result;
-    if (this.latencyMs !== undefined) badUrls.answered(id, this.#request, nowMs);
-    return result;
   }
 
   /** Decides what the end of the request says about the server. */
@@ -121,10 +124,35 @@ export class Exchange {
     if (this.hasFailingStatus || end === 'failure' || (end === 'timeout' && !hasStatus)) return 'failure';
     if (end === 'success') inBody.answered(id, this.latencyMs ?? 0);
     if (end === 'success' || (end === 'cancelled' && hasStatus)) return resultOfStatus(this.#status) ?? end;
+    if (end === 'localFailure') return resultOfStatus(this.#status) ?? 'cancelled';
     // Either an abort before the response, or a timeout in its body, which may be endless by design.
     return (hasStatus ? inBody : beforeStatus).abandoned(id, nowMs - this.#startedAtMs)
       ? 'failure'
       : 'cancelled';
+  }
+
+  /** Returns how to count a request that says nothing about the server. */
+  #excusedResult(end: ExchangeEnd): Outcome['result'] {
+    if (end === 'failure' || end === 'localFailure') return 'failure';
+    return resultOfStatus(this.#status) ?? 'cancelled';
+  }
+
+  /** Records how the URL has fared. Returns whether its failure is put down to the URL instead of the server. */
+  #isBadUrl(verdict: Outcome['result'], nowMs: number): boolean {
+    const { badUrls } = this.#balancing;
+    const { id } = this.#pick.endpoint;
+    if (verdict === 'failure') return badUrls.failed(id, this.#request, nowMs);
+    if (this.latencyMs !== undefined) badUrls.answered(id, this.#request, nowMs);
+    return false;
+  }
+
+  /** Says why the request did not succeed. */
+  #cause(end: ExchangeEnd, error: unknown): string {
+    if (this.hasFailingStatus) return `status ${this.#status}`;
+    if (end === 'failure' || end === 'localFailure') return describeError(error);
+    if (this.#status >= 400) return `status ${this.#status}`;
+    if (end === 'timeout') return 'timeout';
+    return this.latencyMs === undefined ? 'aborted before an answer' : 'aborted during the answer';
   }
 }
 
@@ -132,11 +160,6 @@ export class Exchange {
 function resultOfStatus(status: number): 'error' | 'cancelled' | undefined {
   if (status >= 500 || status === 429) return 'error';
   return status >= 400 ? 'cancelled' : undefined;
-}
-
-/** Returns whether the reason of an abort is a time limit, such as that of `AbortSignal.timeout`. */
-export function isTimeout(reason: unknown): boolean {
-  return typeof reason === 'object' && reason !== null && 'name' in reason && reason.name === 'TimeoutError';
 }
 
 /** Codes for a server that cannot be reached or a broken connection. */

@@ -2,7 +2,8 @@
  * Observes a request through the callbacks of its undici handler. This shows when a response body has ended, without
  * reading the response.
  */
-import { type ExchangeEnd, isServerFault, isTimeout } from './exchange.js';
+import { isTimeout } from './causes.js';
+import { type ExchangeEnd, isServerFault } from './exchange.js';
 
 /** Receives the events of a request. */
 export interface Observer {
@@ -11,7 +12,7 @@ export interface Observer {
   /** Called when a status line has arrived, including informational ones (1xx). */
   statusReceived(status: number): void;
   /** Called when the response has arrived completely or the request has failed. */
-  ended(end: ExchangeEnd): void;
+  ended(end: ExchangeEnd, error?: unknown): void;
 }
 
 type Callback = (...values: unknown[]) => unknown;
@@ -67,7 +68,8 @@ class ObservedHandler {
 
   protected failed(error: unknown): void {
     if (isTimeout(error)) this.observer.ended('timeout');
-    else this.observer.ended(!this.isAborted && isServerFault(error) ? 'failure' : 'cancelled');
+    else if (this.isAborted || Object(error).name === 'AbortError') this.observer.ended('cancelled');
+    else this.observer.ended(isServerFault(error) ? 'failure' : 'localFailure', error);
   }
 }
 

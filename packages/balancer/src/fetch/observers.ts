@@ -29,6 +29,7 @@ export class FetchObserver {
   #requests = 0;
   /** How the latest request ended. */
   #end: ExchangeEnd | undefined;
+  #error: unknown;
   #hasStarted = false;
   #isSettled = false;
 
@@ -86,7 +87,7 @@ export class FetchObserver {
   /** Must be called when the promise of `fetch` has settled. After that, there are no more redirects. */
   settled(): void {
     this.#isSettled = true;
-    if (this.#end !== undefined) this.#exchange.ended(this.#end);
+    if (this.#end !== undefined) this.#exchange.ended(this.#end, this.#error);
   }
 
   #observe(options: object, handler: object): object {
@@ -109,10 +110,11 @@ export class FetchObserver {
         this.#hasStarted = true;
         if (request === this.#requests) this.#exchange.statusReceived(status);
       },
-      ended: (end) => {
+      ended: (end, error) => {
         if (request !== this.#requests) return;
         this.#end = end;
-        if (this.#isSettled) this.#exchange.ended(end);
+        this.#error = error;
+        if (this.#isSettled) this.#exchange.ended(end, error);
       },
     });
   }

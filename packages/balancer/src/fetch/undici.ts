@@ -69,7 +69,7 @@ export function balance(
         );
         return dispatch(routed, observeHandler(handler, observer));
       } catch (error) {
-        exchange?.ended('cancelled');
+        exchange?.ended('localFailure', error);
         return reportError(handler, error);
       }
     };
@@ -119,10 +119,10 @@ function observerOf(exchange: Exchange, body: unknown, remember: (mayBeRetried: 
       exchange.statusReceived(status);
       exchange.answered();
     },
-    ended: (end) => {
+    ended: (end, error) => {
       if (end !== 'success') remember(true);
       // An error of the request's own body does not count against the server.
-      exchange.ended(end === 'failure' && hasFailed(body) ? 'cancelled' : end);
+      exchange.ended(end === 'failure' && hasFailed(body) ? 'localFailure' : end, error);
     },
   };
 }
