@@ -186,6 +186,17 @@ export class Balancer<E extends Endpoint = Endpoint> {
   }
 
   /**
+   * Ends the ejections that are over, and advances slow starts. Each pick does this too, so it is needed only to bring
+   * {@link status} up to date while there are no requests.
+   *
+   * @param nowMs - Current time in milliseconds, on the clock of {@link PickContext.nowMs}.
+   */
+  advance(nowMs: number): void {
+    const steadyMs = this.#clock.lenientAt(nowMs);
+    this.#health?.advance(steadyMs);
+  }
+
+  /**
    * Returns the requests of each endpoint, its weight in effect and the reason for it, in the order of the set. The
    * result is a copy, as of the latest time given to any method.
    */

@@ -53,8 +53,8 @@ describe('a clock that is set back by an hour', () => {
     checks.update(['a'], 2 * hourMs);
     expect(checks.due(2 * hourMs)).toEqual(['a']);
     checks.answered('a', true, hourMs);
-    expect(checks.nextDueMs).toBe(hourMs + 5000);
-    expect(checks.due(hourMs + 5000)).toEqual(['a']);
+    expect(checks.nextDueMs).toBe(hourMs + 2000);
+    expect(checks.due(hourMs + 2000)).toEqual(['a']);
   });
 
   it('does not prolong a slow start', () => {
@@ -184,11 +184,15 @@ describe('values of the wrong type', () => {
     expect(call).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }));
   });
 
-  it('an invalid result is rejected, and the pick can still be completed', () => {
+  it.each([
+    ['result of a pick is "ok"', { result: 'ok' }],
+    ['cause is 503: it must be a string', { cause: 503 }],
+    ['isExcused is "no"', { isExcused: 'no' }],
+  ])('an invalid outcome is rejected, and the pick can still be completed: %s', (message, invalid) => {
     const pick = balancer.pick({ nowMs: 0 });
     if (pick.type === 'none') return expect.unreachable();
-    expect(() => balancer.done(pick, { result: untyped('ok'), nowMs: 0 })).toThrow(
-      'result of a pick is "ok"',
+    expect(() => balancer.done(pick, { result: 'failure', nowMs: 0, ...untyped<object>(invalid) })).toThrow(
+      message,
     );
     expect(balancer.done(pick, { result: 'success', nowMs: 0 })).toBe(true);
   });

@@ -7,7 +7,7 @@ import { connect, type Server, type Socket } from 'node:net';
 import { needs, reservePorts } from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import type { Dispatcher } from 'undici';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';
 import { balance } from '../src/fetch/undici.js';
 import { undicis } from './undicis.js';
@@ -78,6 +78,43 @@ async function listen(server: Server, address: string, at: number): Promise<void
     server.close();
     for (const socket of sockets) socket.destroy();
   });
+}
+
+/** Serves HTTPS on the next port of each address. The certificate of c is for another name. Returns that of the authority. */
+async function listenWithTls(): Promise<string> {
+  const authority = createAuthority({ name: 'test', days: 1 });
+  for (const address of records) {
+    const pair = issueCertificate(authority, {
+      dnsNames: [address === c ? 'other.test' : 'api.test'],
+      ipAddresses: [address],
+      days: 1,
+    });
+    const server = http2.createSecureServer({ allowHTTP1: true, ...pair }, (_request, response) =>
+      response.end(address),
+    );
+    await listen(server, address, port + 1);
+  }
+  return authority.cert;
+}
+
+/** Runs a proxy on the next port of a, which sends everything to d. Returns the hosts that it is asked for. */
+async function listenAsProxy(): Promise<Set<unknown>> {
+  const targets = new Set<unknown>();
+  const proxy = http.createServer((request, response) => {
+    targets.add(new URL(request.url ?? '').host);
+    response.writeHead(unavailable.includes(d) ? 503 : 200).end(d);
+  });
+  proxy.on('connect', (request, socket) => {
+    targets.add(request.url);
+    socket.write('HTTP/1.1 200 OK\r\n\r\n');
+    socket
+      .on('error', () => {})
+      .pipe(connect(port, d))
+      .on('error', () => {})
+      .pipe(socket);
+  });
+  await listen(proxy, a, port + 1);
+  return targets;
 }
 
 /** Sends a batch of requests, and returns the distinct answers. */
@@ -173,6 +210,61 @@ describe(...needs('Linux', "Node's fetch"), () => {
   });
 });
 
+describe.each(undicis)(...needs('Linux', 'health checks with undici %i'), (_, undici) => {
+  /** Starts checks through an agent, and sends no request. Returns a function that lets them run until a reason matches. */
+  function check(agent: Dispatcher, server = url) {
+    const previous = undici.getGlobalDispatcher();
+    undici.setGlobalDispatcher(agent);
+    const healthCheck = { path: '/health', intervalMs: 1000, failuresToFall: 1 };
+    const client = balancedFetch([server], { healthCheck, fetch: undici.fetch as never, ...clock });
+    onTestFinished(() => {
+      client.close();
+      undici.setGlobalDispatcher(previous);
+    });
+    const reasons = () =>
+      client.balancer.status().map(({ endpoint, reason }) => `${endpoint.connectTo} ${reason}`);
+    return (...expected: RegExp[]) =>
+      vi.waitFor(() => expect(reasons()).toEqual(expected.map((each) => expect.stringMatching(each))), {
+        timeout: 20_000,
+        interval: 10,
+      });
+  }
+
+  it('reach each address with the name as Host, and follow the records', async () => {
+    unavailable = [b, d];
+    const until = check(new undici.Agent());
+    await until(/0\.2:.* full weight/, /0\.3:.* Marked unhealthy.* status 503/, /0\.4:.* full weight/);
+    records = [a, d];
+    nowMs += 1000;
+    await until(/0\.2:.* full weight/, /0\.5:.* Marked unhealthy.* status 503/);
+    expect([...hosts]).toEqual([`api.test:${port}`]);
+  });
+
+  it('renew the lookup while they pass', async () => {
+    const until = check(new undici.Agent());
+    await until(/0\.2:/, /0\.3:/, /0\.4:/);
+    records = [d];
+    nowMs += 5000;
+    await until(/0\.5:/);
+  });
+
+  it('verify the certificate of each address against the name', async () => {
+    const until = check(
+      new undici.Agent({ connect: { ca: await listenWithTls() } }),
+      `https://api.test:${port + 1}`,
+    );
+    await until(/full weight/, /full weight/, /0\.4:.* Marked unhealthy.* certificate not accepted/);
+  });
+
+  it('give the name to a proxy, as one server', async () => {
+    unavailable = [d];
+    const targets = await listenAsProxy();
+    const until = check(new undici.ProxyAgent(`http://${a}:${port + 1}`));
+    await until(/^undefined .* status 503/);
+    expect([...targets]).toEqual([`api.test:${port}`]);
+  });
+});
+
 describe.each(undicis)(...needs('Linux', 'the interceptor with undici %i'), (_, undici) => {
   it.each([[{ host: undefined }], [{ Host: undefined }], [['host', undefined]]])(
     'keeps the name as Host with the headers %o',
@@ -232,20 +324,8 @@ describe.each(adapters)(...needs('Linux', 'undici %i with %s'), (_, adapter, und
   });
 
   it('checks the certificate of each address against the name', async () => {
-    const authority = createAuthority({ name: 'test', days: 1 });
-    for (const address of records) {
-      const pair = issueCertificate(authority, {
-        dnsNames: [address === c ? 'other.test' : 'api.test'],
-        ipAddresses: [address],
-        days: 1,
-      });
-      const server = http2.createSecureServer({ allowHTTP1: true, ...pair }, (_request, response) =>
-        response.end(address),
-      );
-      await listen(server, address, port + 1);
-    }
     const client = clientOf(
-      new undici.Agent({ connect: { ca: authority.cert } }),
+      new undici.Agent({ connect: { ca: await listenWithTls() } }),
       `https://api.test:${port + 1}`,
     );
     const answers = await answersOf((path) => client(path).catch(({ code }) => new Response(code)));
@@ -262,21 +342,7 @@ describe.each(adapters)(...needs('Linux', 'undici %i with %s'), (_, adapter, und
   });
 
   it('gives the name to a proxy', async () => {
-    const targets = new Set<unknown>();
-    const proxy = http.createServer((request, response) => {
-      targets.add(new URL(request.url ?? '').host);
-      response.end(d);
-    });
-    proxy.on('connect', (request, socket) => {
-      targets.add(request.url);
-      socket.write('HTTP/1.1 200 OK\r\n\r\n');
-      socket
-        .on('error', () => {})
-        .pipe(connect(port, d))
-        .on('error', () => {})
-        .pipe(socket);
-    });
-    await listen(proxy, a, port + 1);
+    const targets = await listenAsProxy();
     expect(await answersOf(clientOf(new undici.ProxyAgent(`http://${a}:${port + 1}`)))).toEqual([d]);
     expect([...targets]).toEqual([`api.test:${port}`]);
   });

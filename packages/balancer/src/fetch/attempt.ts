@@ -90,7 +90,7 @@ export function startAttempt(
     try {
       response = await settings.fetch(
         `${origin}${prefix}${outgoing.path}`,
-        initOf(outgoing, observer, own?.signal),
+        observer.attachTo({ signal: own?.signal ?? outgoing.signal ?? null, ...outgoing.init }),
       );
       return resultOf(response, exchange, observer, origin);
     } catch (error) {
@@ -119,16 +119,6 @@ export function startAttempt(
       own?.abort();
     },
   };
-}
-
-function initOf(
-  outgoing: OutgoingRequest,
-  observer: FetchObserver,
-  own: AbortSignal | undefined,
-): RequestInit {
-  const dispatcher = observer.dispatcher(Reflect.get(outgoing.init, 'dispatcher'));
-  const init: RequestInit = { signal: own ?? outgoing.signal ?? null, ...outgoing.init };
-  return dispatcher === undefined ? init : Object.assign(init, { dispatcher });
 }
 
 function resultOf(

@@ -5,6 +5,7 @@ import type { Balancer } from '../balancer.js';
 import type { Pick } from '../pick.js';
 import { RetryBudget } from '../retries.js';
 import { type Attempt, type AttemptResult, discard, startAttempt } from './attempt.js';
+import { HealthChecker } from './health-checker.js';
 import { type OutgoingRequest, readOutgoing } from './outgoing-request.js';
 import { NoServerError, type Server, type ServerEndpoint } from './server.js';
 import { isServerSource, ServerFeed } from './server-feed.js';
@@ -30,7 +31,10 @@ export interface BalancedFetch {
    * @throws InvalidArgumentError when an address is not valid or is given twice.
    */
   update(servers: readonly (string | URL | Server)[]): void;
-  /** Stops following the source of servers, if one was given. Later requests go to the last set. */
+  /**
+   * Stops following the source of servers, ends the health checks and removes their marks. Requests in flight continue,
+   * and later ones go to the last set.
+   */
   close(): void;
 }
 
@@ -59,16 +63,21 @@ export function balancedFetch(
 ): BalancedFetch {
   const balancing = resolveBalancing(isServerSource(servers) ? [] : servers, options, fetchNames);
   checkFetchOptions(options);
-  const { hedging, attemptTimeoutMs, budget = new RetryBudget(), retriesMax = 20 } = options;
+  const { healthCheck, hedging, attemptTimeoutMs, budget = new RetryBudget(), retriesMax = 20 } = options;
   parseInteger(retriesMax, 'retriesMax', 0, 1_000);
   const { balancer, nowMs } = balancing;
-  const update = (set: readonly (string | URL | Server)[]) => balancing.servers.update(set);
-  const feed = isServerSource(servers) ? new ServerFeed(servers, update, options.onSourceError) : undefined;
   const settings = {
     ...balancing,
     attemptTimeoutMs,
     isHedging: hedging !== undefined,
     fetch: options.fetch ?? ((...args) => fetch(...args)),
+  };
+  const checker = healthCheck === undefined ? undefined : new HealthChecker(healthCheck, settings);
+  const update = (set: readonly (string | URL | Server)[]) => balancing.servers.update(set);
+  const feed = isServerSource(servers) ? new ServerFeed(servers, update, options.onSourceError) : undefined;
+  const close = () => {
+    checker?.close();
+    feed?.close();
   };
 
   /**
@@ -129,7 +138,7 @@ export function balancedFetch(
     }
   };
 
-  return Object.assign(send, { balancer, update, close: () => feed?.close() });
+  return Object.assign(send, { balancer, update, close });
 }
 
 /** Waits for a promise, or until the signal is aborted. */

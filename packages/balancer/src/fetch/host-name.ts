@@ -20,7 +20,7 @@ interface SentHeaders {
   readonly socket?: { readonly remoteAddress?: string; readonly remotePort?: number };
 }
 
-/** Follows the DNS records of one origin. Requests cause all lookups, so an idle client has no timer. */
+/** Follows the DNS records of one origin. Requests and health checks cause all lookups, so it needs no timer. */
 export class HostName {
   /** Value of the header `Host`. */
   readonly host: string;

@@ -1,5 +1,5 @@
 /**
- * `fetch` over a set of servers: load balancing with any strategy of `@synod/balancer`, health, safe retries within a
+ * `fetch` over a set of servers: load balancing with any strategy of `@synod/balancer`, health checks, safe retries within a
  * budget, and hedging. `@synod/balancer/undici` provides load balancing for undici's dispatchers.
  *
  * @module fetch
@@ -7,4 +7,4 @@
 export { type BalancedFetch, balancedFetch } from './balanced-fetch.js';
 export type { Server, ServerEndpoint } from './server.js';
 export { NoServerError } from './server.js';
-export type { BalancedFetchOptions, BalancingOptions } from './settings.js';
+export type { BalancedFetchOptions, BalancingOptions, HealthCheckOptions } from './settings.js';

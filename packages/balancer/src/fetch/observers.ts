@@ -8,6 +8,9 @@ import type { Destination } from './server-set.js';
 
 type Dispatch = (options: object, handler: object) => unknown;
 
+/** Routes the request, and is told its progress. */
+type Tracker = Pick<Exchange, 'route' | 'starting' | 'statusReceived' | 'ended'>;
+
 interface Dispatcher {
   readonly dispatch: Dispatch;
 }
@@ -23,7 +26,7 @@ const platformKey =
 
 /** Observes one `fetch` through its dispatcher. */
 export class FetchObserver {
-  readonly #exchange: Exchange;
+  readonly #exchange: Tracker;
   readonly #origin: string;
   /** Number of requests so far: the first one and one for each redirect. */
   #requests = 0;
@@ -38,7 +41,7 @@ export class FetchObserver {
    * @param origin - Origin of the server. After a redirect to another origin, responses are not attributed to this
    *   server.
    */
-  constructor(exchange: Exchange, origin: string) {
+  constructor(exchange: Tracker, origin: string) {
     this.#exchange = exchange;
     this.#origin = origin;
   }
@@ -55,13 +58,25 @@ export class FetchObserver {
     return this.#hasStarted || this.#requests > 1;
   }
 
+  /** Adds the observed dispatcher to the options of the `fetch`, if there is a dispatcher, and returns the options. */
+  attachTo(init: RequestInit): RequestInit {
+    const dispatcher = this.#dispatcher(Reflect.get(init, 'dispatcher'));
+    return dispatcher === undefined ? init : Object.assign(init, { dispatcher });
+  }
+
+  /** Must be called when the promise of `fetch` has settled. After that, there are no more redirects. */
+  settled(): void {
+    this.#isSettled = true;
+    if (this.#end !== undefined) this.#exchange.ended(this.#end, this.#error);
+  }
+
   /**
    * Creates the dispatcher for the `fetch`.
    *
    * @param given - Dispatcher that the caller passed, if any.
    * @returns An observed dispatcher with the same behaviour; `undefined` when there is no dispatcher to observe.
    */
-  dispatcher(given: unknown): object | undefined {
+  #dispatcher(given: unknown): object | undefined {
     const inner = given ?? globalDispatcher();
     if (!isDispatcher(inner)) return undefined;
     const dispatch: Dispatch = (options, handler) => {
@@ -82,12 +97,6 @@ export class FetchObserver {
         return typeof value === 'function' ? value.bind(target) : value;
       },
     });
-  }
-
-  /** Must be called when the promise of `fetch` has settled. After that, there are no more redirects. */
-  settled(): void {
-    this.#isSettled = true;
-    if (this.#end !== undefined) this.#exchange.ended(this.#end, this.#error);
   }
 
   #observe(options: object, handler: object): object {

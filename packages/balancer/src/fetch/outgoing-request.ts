@@ -58,7 +58,11 @@ export function readOutgoing(
   input: string | URL | Request,
   init: RequestInit | null | undefined,
 ): OutgoingRequest | Promise<OutgoingRequest> {
-  if (isRequest(input)) return readRequest(input, init ?? undefined);
+  return isRequest(input) ? readRequest(input, init ?? undefined) : readPath(input, init);
+}
+
+/** Like {@link readOutgoing}, for a path or a URL. */
+export function readPath(input: string | URL, init: RequestInit | null | undefined): OutgoingRequest {
   // A path that starts with two slashes would be parsed as a host, and lose its first segment.
   const url = new URL(String(input).replace(/^\//, `${placeholder}/`), placeholder);
   checkProtocol(url);

@@ -18,6 +18,8 @@ export interface Probe {
 
 /** Keeps the endpoints of a balancer up to date. */
 export class ServerSet {
+  /** Called with all endpoints after each update of the balancer. */
+  onChange: ((endpoints: readonly ServerEndpoint[]) => void) | undefined;
   readonly #apply: (endpoints: readonly ServerEndpoint[]) => void;
   readonly #nowMs: () => number;
   #given: readonly ServerEndpoint[];
@@ -51,9 +53,11 @@ export class ServerSet {
   update(servers: readonly (string | URL | Server)[]): void {
     const given = endpointsOf(servers);
     checkEndpoints(given);
-    this.#apply(this.#expand(given));
+    const endpoints = this.#expand(given);
+    this.#apply(endpoints);
     this.#given = given;
     this.#followNames();
+    this.onChange?.(endpoints);
   }
 
   /** Starts the lookups that are due. Call it before each pick, and wait for the promise if there is one. It never rejects. */
@@ -97,9 +101,13 @@ export class ServerSet {
     const origins = this.#given
       .map(({ origin }) => origin)
       .filter((origin) => !/\/\/(\[|[\d.]+(:|$))/.test(origin));
-    const onChange = () => this.#apply(this.#expand(this.#given));
+    const onAddresses = () => {
+      const endpoints = this.#expand(this.#given);
+      this.#apply(endpoints);
+      this.onChange?.(endpoints);
+    };
     this.#names = new Map(
-      origins.map((origin) => [origin, this.#names.get(origin) ?? new HostName(origin, onChange)]),
+      origins.map((origin) => [origin, this.#names.get(origin) ?? new HostName(origin, onAddresses)]),
     );
   }
 

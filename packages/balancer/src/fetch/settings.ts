@@ -12,6 +12,7 @@ import {
   type Resolved,
 } from '@synod/core/toolkit';
 import { Balancer } from '../balancer.js';
+import type { ActiveChecksOptions } from '../health/active-checks.js';
 import { EndpointHealth } from '../health/endpoint-health.js';
 import type { Health } from '../health/health.js';
 import type { Pick } from '../pick.js';
@@ -47,6 +48,12 @@ export interface BalancingOptions {
 /** Settings of `balancedFetch`. */
 export interface BalancedFetchOptions extends BalancingOptions {
   /**
+   * Checks each server in the background until `close()`, such as `{ path: '/health' }`. A server that fails its checks gets
+   * requests only as a last resort, unless all servers fail them. `health` must be unset or an `EndpointHealth`. Default:
+   * no checks.
+   */
+  readonly healthCheck?: HealthCheckOptions | undefined;
+  /**
    * Maximum number of retries for a request that may be sent again, 0 to 1,000. No server gets a request twice. Default
    * 20.
    */
@@ -63,13 +70,21 @@ export interface BalancedFetchOptions extends BalancingOptions {
    * only the caller's signal limits the time.
    */
   readonly attemptTimeoutMs?: number | undefined;
-  /** Function that sends the requests. Default: the global `fetch`. */
+  /** Function that sends the requests and the health checks. Default: the global `fetch`. */
   readonly fetch?: typeof fetch | undefined;
   /**
    * Called when the source of servers fails or yields an invalid set. Requests then go to the last valid set; without one,
    * they reject with this error.
    */
   readonly onSourceError?: ((error: unknown) => void) | undefined;
+}
+
+/** Settings of the health checks of `balancedFetch`. A check passes if a 2xx status arrives within `intervalMs`. */
+export interface HealthCheckOptions extends ActiveChecksOptions {
+  /** Path that is requested with GET, such as `/health`. It may have a query, and follows the path of the server. */
+  readonly path: string;
+  /** Headers of each check, such as `Authorization`. Default: none. */
+  readonly headers?: RequestInit['headers'] | undefined;
 }
 
 /** Settings with the defaults filled in. */
@@ -85,7 +100,15 @@ export interface Balancing extends Resolved<Omit<BalancingOptions, 'strategy'>> 
 
 const balancingNames = ['strategy', 'health', 'nowMs', 'isFailure', 'keyOf'];
 /** Names of the options that only `balancedFetch` has. */
-export const fetchNames = ['retriesMax', 'budget', 'hedging', 'attemptTimeoutMs', 'fetch', 'onSourceError'];
+export const fetchNames = [
+  'healthCheck',
+  'retriesMax',
+  'budget',
+  'hedging',
+  'attemptTimeoutMs',
+  'fetch',
+  'onSourceError',
+];
 
 const failures = new Set([502, 503, 504]);
 

@@ -5,6 +5,7 @@
  * @module undici
  */
 
+import { InvalidArgumentError } from '@synod/core';
 import type { Dispatcher } from 'undici';
 import type { Balancer } from '../balancer.js';
 import type { Pick } from '../pick.js';
@@ -34,7 +35,7 @@ export interface BalanceInterceptor extends Dispatcher.DispatcherComposeIntercep
 /**
  * Creates an interceptor that sends each request to one of the servers, regardless of the request's origin.
  *
- * @throws InvalidArgumentError when an address is not valid or is given twice.
+ * @throws InvalidArgumentError when an option is not valid, or an address is not valid or is given twice.
  * @example
  * ```ts
  * import { Agent, request } from 'undici';
@@ -49,6 +50,10 @@ export function balance(
   servers: readonly (string | URL | Server)[],
   options: BalancingOptions = {},
 ): BalanceInterceptor {
+  if ('healthCheck' in Object(options))
+    throw new InvalidArgumentError(
+      'the interceptor has no option healthCheck, because nothing would end its checks: use balancedFetch of @synod/balancer/fetch',
+    );
   const balancing = resolveBalancing(servers, options);
   // Undici's retries dispatch a request again with the same handler, so the handler identifies the request.
   const triedBy = new WeakMap<object, string[]>();

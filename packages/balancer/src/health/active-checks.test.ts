@@ -33,14 +33,14 @@ describe('active checks', () => {
     ]);
   });
 
-  it('are due at once and then every 5 s ± 20 %, but not while a check is in progress', () => {
+  it('are due at once and then every 2 s ± 20 %, but not while a check is in progress', () => {
     const checks = checksOf('a', 'b');
     expect(checks.due(0)).toEqual(['a', 'b']);
     expect(checks.due(1e9)).toEqual([]);
     expect(checks.nextDueMs).toBeUndefined();
     checks.answered('a', true, 100);
-    expect(checks.nextDueMs).toBeGreaterThanOrEqual(4_100);
-    expect(checks.nextDueMs).toBeLessThanOrEqual(6_100);
+    expect(checks.nextDueMs).toBeGreaterThanOrEqual(1_700);
+    expect(checks.nextDueMs).toBeLessThanOrEqual(2_500);
   });
 
   it('ignore removed endpoints and unexpected results', () => {

@@ -19,7 +19,7 @@ import { checkDelay } from '../value-checks.js';
 export interface ActiveChecksOptions {
   /** Randomizes the time of each check, so that clients do not all check at once. Default: a random seed. */
   readonly random?: Random | undefined;
-  /** Time between two checks of an endpoint, in milliseconds. Default 5,000. */
+  /** Time from the end of one check of an endpoint to the start of the next, in milliseconds. Default 2,000. */
   readonly intervalMs?: number | undefined;
   /** Maximum random deviation from `intervalMs`, as a fraction from 0 to 1. Default 0.2. */
   readonly jitterShare?: number | undefined;
@@ -28,6 +28,9 @@ export interface ActiveChecksOptions {
   /** Successful checks in a row that make an endpoint healthy again. Default 2. */
   readonly successesToRise?: number | undefined;
 }
+
+/** Names of all {@link ActiveChecksOptions}. */
+export const activeChecksNames = ['random', 'intervalMs', 'jitterShare', 'failuresToFall', 'successesToRise'];
 
 interface Checked {
   dueMs: number;
@@ -39,7 +42,8 @@ interface Checked {
 }
 
 /**
- * Schedules active health checks and decides from their results whether each endpoint is healthy.
+ * Schedules active health checks and decides from their results whether each endpoint is healthy. For HTTP, use the option
+ * `healthCheck` of `balancedFetch` instead, which also sends them.
  *
  * @example
  * ```ts
@@ -62,20 +66,7 @@ export class ActiveChecks {
 
   /** @throws InvalidArgumentError that names the first option that is out of range. */
   constructor(options: ActiveChecksOptions = {}) {
-    parseKnown(options, 'options', [
-      'random',
-      'intervalMs',
-      'jitterShare',
-      'failuresToFall',
-      'successesToRise',
-    ]);
-    this.#settings = {
-      random: randomOrDefault(options.random),
-      intervalMs: checkDelay('intervalMs', options.intervalMs ?? 5_000),
-      jitterShare: parseNumber(options.jitterShare ?? 0.2, 'jitterShare', 0, 1),
-      failuresToFall: parseInteger(options.failuresToFall ?? 3, 'failuresToFall', 1),
-      successesToRise: parseInteger(options.successesToRise ?? 2, 'successesToRise', 1),
-    };
+    this.#settings = settleActiveChecks(parseKnown(options, 'options', activeChecksNames));
   }
 
   /**
@@ -145,4 +136,20 @@ export class ActiveChecks {
   isHealthy(id: string): boolean | undefined {
     return this.#endpoints.get(id)?.isHealthy;
   }
+}
+
+/**
+ * Fills in the defaults.
+ *
+ * @param prefix - Precedes the name of an option in an error message.
+ * @throws InvalidArgumentError that names the first option that is out of range.
+ */
+export function settleActiveChecks(options: ActiveChecksOptions, prefix = ''): Resolved<ActiveChecksOptions> {
+  return {
+    random: randomOrDefault(options.random),
+    intervalMs: checkDelay(`${prefix}intervalMs`, options.intervalMs ?? 2_000),
+    jitterShare: parseNumber(options.jitterShare ?? 0.2, `${prefix}jitterShare`, 0, 1),
+    failuresToFall: parseInteger(options.failuresToFall ?? 3, `${prefix}failuresToFall`, 1),
+    successesToRise: parseInteger(options.successesToRise ?? 2, `${prefix}successesToRise`, 1),
+  };
 }

@@ -52,7 +52,7 @@ export interface Health {
    */
   update(verdicts: HealthVerdicts, nowMs: number): void;
 
-  /** Called before each pick with the current time. It should do only the work that is due. */
+  /** Called with the current time before each pick, and by `Balancer.advance`. It should do only the work that is due. */
   advance(nowMs: number): void;
 
   /**

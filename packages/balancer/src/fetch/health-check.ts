@@ -1,0 +1,86 @@
+/** One health check: a GET that is routed like a request, but is not reported to the balancer. */
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue, parseKnown } from '@synod/core/toolkit';
+import { activeChecksNames, settleActiveChecks } from '../health/active-checks.js';
+import { discard } from './attempt.js';
+import { describeError } from './causes.js';
+import { FetchObserver } from './observers.js';
+import { type OutgoingRequest, readPath } from './outgoing-request.js';
+import type { ServerEndpoint } from './server.js';
+import type { Probe, ServerSet } from './server-set.js';
+import type { HealthCheckOptions } from './settings.js';
+
+/** Settings of health checks with the defaults filled in. */
+export interface HealthCheckSettings {
+  readonly request: OutgoingRequest;
+  readonly schedule: ReturnType<typeof settleActiveChecks>;
+}
+
+/**
+ * Sends a check. Never rejects.
+ *
+ * @returns Why it has failed; `undefined` if it has passed.
+ */
+export async function sendCheck(
+  endpoint: ServerEndpoint,
+  { path, init }: OutgoingRequest,
+  network: { readonly fetch: typeof fetch; readonly servers: ServerSet },
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  let probe: Probe | undefined;
+  const observer = new FetchObserver(
+    {
+      route: (request, dispatcher) => {
+        probe = network.servers.route(request, endpoint, dispatcher);
+      },
+      starting: () => probe?.starting(),
+      statusReceived: () => {},
+      ended: () => {},
+    },
+    endpoint.origin,
+  );
+  try {
+    const url = `${endpoint.origin}${endpoint.prefix}${path}`;
+    const response = await network.fetch(url, observer.attachTo({ signal, ...init }));
+    discard(response);
+    if (response.status >= 200 && response.status < 300) return undefined;
+    // Browsers hide the status of a redirect.
+    return response.type === 'opaqueredirect' ? 'redirect' : `status ${response.status}`;
+  } catch (error) {
+    return describeError(error);
+  } finally {
+    observer.settled();
+    probe?.ended();
+  }
+}
+
+/**
+ * Fills in the defaults.
+ *
+ * @throws InvalidArgumentError that names the first option that is not valid.
+ */
+export function settleHealthCheck(options: HealthCheckOptions): HealthCheckSettings {
+  if (typeof options !== 'object' || options === null)
+    throw new InvalidArgumentError(
+      `healthCheck is ${describeValue(options)}: it must be an object such as { path: '/health' }`,
+    );
+  const { path, headers } = parseKnown(options, 'healthCheck', ['path', 'headers', ...activeChecksNames]);
+  if (typeof path !== 'string' || !path.startsWith('/'))
+    throw new InvalidArgumentError(
+      `healthCheck.path is ${describeValue(path)}: it must be a path that begins with a slash, such as "/health"`,
+    );
+  return { request: requestOf(path, headers), schedule: settleActiveChecks(options, 'healthCheck.') };
+}
+
+function requestOf(path: string, headers: HealthCheckOptions['headers'] = {}): OutgoingRequest {
+  // A browser could otherwise answer from its cache.
+  const init = { method: 'GET', headers, redirect: 'manual', cache: 'no-store' } as const;
+  try {
+    return readPath(path, init);
+  } catch {
+    // The message omits the value and the error of `fetch`, because they can contain a password.
+    throw new InvalidArgumentError(
+      'healthCheck.headers is not valid: it must be headers that fetch accepts, such as { authorization: "Bearer TOKEN" }',
+    );
+  }
+}

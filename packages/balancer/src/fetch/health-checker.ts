@@ -1,0 +1,158 @@
+/** Checks the servers of `balancedFetch` on a timer, and takes those that fail out of use. */
+import { type Clock, InvalidArgumentError } from '@synod/core';
+import { afterCallTimeout, describeValue, timerDelayMs } from '@synod/core/toolkit';
+import { ActiveChecks } from '../health/active-checks.js';
+import { EndpointHealth } from '../health/endpoint-health.js';
+import { type HealthCheckSettings, sendCheck, settleHealthCheck } from './health-check.js';
+import type { ServerEndpoint } from './server.js';
+import type { Balancing, HealthCheckOptions } from './settings.js';
+
+/** What the checks know about one server. */
+interface CheckedServer {
+  endpoint: ServerEndpoint;
+  /** Whether its latest check has passed. */
+  hasPassed: boolean;
+  /** Why its latest check has failed. */
+  cause: string | undefined;
+  /** Whether the checks keep it out of use. */
+  isMarked: boolean;
+  /** Ends its check in flight, without a result. */
+  cancel: (() => void) | undefined;
+}
+
+/** A clock whose timers keep no process alive. */
+const backgroundClock: Clock = {
+  now: () => performance.now(),
+  after(delayMs, callback) {
+    const timer = setTimeout(callback, timerDelayMs(delayMs));
+    // In a browser, a timer is a number.
+    timer.unref?.();
+    return () => clearTimeout(timer);
+  },
+};
+
+/** Sends the checks that `ActiveChecks` schedules, and passes their results to `EndpointHealth`. */
+export class HealthChecker {
+  readonly #settings: HealthCheckSettings;
+  readonly #balancing: Balancing & { readonly fetch: typeof fetch };
+  readonly #health: EndpointHealth;
+  readonly #schedule: ActiveChecks;
+  /** By id. */
+  readonly #servers = new Map<string, CheckedServer>();
+  #stopTimer: (() => void) | undefined;
+
+  /**
+   * Starts the checks. They follow the servers of the balancer until {@link close}.
+   *
+   * @throws InvalidArgumentError when an option is not valid, or the health policy is no `EndpointHealth`.
+   */
+  constructor(options: HealthCheckOptions, balancing: Balancing & { readonly fetch: typeof fetch }) {
+    const { health, servers } = balancing;
+    this.#settings = settleHealthCheck(options);
+    if (!(health instanceof EndpointHealth))
+      throw new InvalidArgumentError(
+        `health is ${describeValue(health)}, but healthCheck needs an EndpointHealth: pass one, or leave out health`,
+      );
+    this.#balancing = balancing;
+    this.#health = health;
+    this.#schedule = new ActiveChecks(this.#settings.schedule);
+    servers.onChange = (endpoints) => this.#follow(endpoints);
+    this.#follow(balancing.balancer.status().map(({ endpoint }) => endpoint));
+  }
+
+  /** Ends the checks, also those in flight, and removes their marks. */
+  close(): void {
+    const ids = [...this.#servers.keys()];
+    this.#balancing.servers.onChange = undefined;
+    this.#follow([]);
+    for (const id of ids) this.#health.reportCheck(id, undefined, false);
+  }
+
+  #follow(endpoints: readonly ServerEndpoint[]): void {
+    const ids = new Set(endpoints.map(({ id }) => id));
+    for (const [id, server] of this.#servers) {
+      if (ids.has(id)) continue;
+      this.#servers.delete(id);
+      server.cancel?.();
+    }
+    for (const endpoint of endpoints) {
+      const known = this.#servers.get(endpoint.id);
+      const unchecked = { endpoint, hasPassed: false, cause: undefined, isMarked: false, cancel: undefined };
+      if (known === undefined) this.#servers.set(endpoint.id, unchecked);
+      else known.endpoint = endpoint;
+    }
+    this.#schedule.update([...ids], backgroundClock.now());
+    this.#setTimer();
+    this.#updateMarks();
+  }
+
+  #setTimer(): void {
+    this.#stopTimer?.();
+    const dueMs = this.#schedule.nextDueMs;
+    if (dueMs === undefined) return;
+    this.#stopTimer = backgroundClock.after(dueMs - backgroundClock.now(), () => this.#startDueChecks(dueMs));
+  }
+
+  #startDueChecks(dueMs: number): void {
+    const { servers, runGuarded } = this.#balancing;
+    runGuarded(() => void servers.prepare(false));
+    // A timer can fire slightly early.
+    for (const id of this.#schedule.due(Math.max(dueMs, backgroundClock.now()))) {
+      const server = this.#servers.get(id);
+      if (server !== undefined) this.#startCheck(server);
+    }
+    this.#setTimer();
+  }
+
+  #startCheck(server: CheckedServer): void {
+    const { request, schedule } = this.#settings;
+    const controller = new AbortController();
+    // Does not wait for the abort to take effect, because the caller's `fetch` may ignore the signal.
+    const stopTimer = afterCallTimeout(backgroundClock, schedule.intervalMs, () => {
+      controller.abort();
+      this.#ended(server, 'timeout');
+    });
+    server.cancel = () => {
+      stopTimer();
+      controller.abort();
+    };
+    void sendCheck(server.endpoint, request, this.#balancing, controller.signal).then((cause) => {
+      stopTimer();
+      if (!controller.signal.aborted) this.#ended(server, cause);
+    });
+  }
+
+  /** @param cause - Why the check has failed; `undefined` if it has passed. */
+  #ended(server: CheckedServer, cause: string | undefined): void {
+    const { balancer, servers, nowMs, runGuarded } = this.#balancing;
+    server.cancel = undefined;
+    server.cause = cause;
+    server.hasPassed = cause === undefined;
+    this.#schedule.answered(server.endpoint.id, server.hasPassed, backgroundClock.now());
+    this.#setTimer();
+    runGuarded(() => {
+      // A mark needs the time, and the status of an idle client stays current.
+      balancer.advance(nowMs());
+      if (!server.hasPassed) servers.failed(server.endpoint, nowMs());
+    });
+    this.#updateMarks();
+  }
+
+  /**
+   * Marks the unhealthy servers, unless all are unhealthy: checks that fail everywhere do not tell which server is better.
+   * Servers do not change their state at the same moment, so a new mark also needs a difference in the latest results.
+   * Otherwise a wrong path would, for a moment, send all requests to the last server to fall or the first to rise.
+   */
+  #updateMarks(): void {
+    const isHealthy = ({ endpoint }: CheckedServer) => this.#schedule.isHealthy(endpoint.id) === true;
+    const usable = [...this.#servers.values()].filter(
+      (each) => isHealthy(each) && each.endpoint.weight !== 0,
+    );
+    const hasPassingServer = usable.some(({ hasPassed }) => hasPassed);
+    for (const [id, server] of this.#servers) {
+      const isWorse = server.isMarked ? usable.length > 0 : hasPassingServer && !server.hasPassed;
+      server.isMarked = isWorse && !isHealthy(server);
+      this.#health.reportCheck(id, server.cause, server.isMarked);
+    }
+  }
+}
