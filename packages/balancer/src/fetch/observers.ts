@@ -8,6 +8,9 @@ import type { Destination } from './server-set.js';
 
 type Dispatch = (options: object, handler: object) => unknown;
 
+/** Routes the request, and is told its progress. */
+type Tracker = Pick<Exchange, 'route' | 'starting' | 'statusReceived' | 'ended'>;
+
 interface Dispatcher {
   readonly dispatch: Dispatch;
 }
@@ -23,12 +26,13 @@ const platformKey =
 
 /** Observes one `fetch` through its dispatcher. */
 export class FetchObserver {
-  readonly #exchange: Exchange;
+  readonly #exchange: Tracker;
   readonly #origin: string;
   /** Number of requests so far: the first one and one for each redirect. */
   #requests = 0;
   /** How the latest request ended. */
   #end: ExchangeEnd | undefined;
+  #error: unknown;
   #hasStarted = false;
   #isSettled = false;
 
@@ -37,7 +41,7 @@ export class FetchObserver {
    * @param origin - Origin of the server. After a redirect to another origin, responses are not attributed to this
    *   server.
    */
-  constructor(exchange: Exchange, origin: string) {
+  constructor(exchange: Tracker, origin: string) {
     this.#exchange = exchange;
     this.#origin = origin;
   }
@@ -54,13 +58,25 @@ export class FetchObserver {
     return this.#hasStarted || this.#requests > 1;
   }
 
+  /** Adds the observed dispatcher to the options of the `fetch`, if there is a dispatcher, and returns the options. */
+  attachTo(init: RequestInit): RequestInit {
+    const dispatcher = this.#dispatcher(Reflect.get(init, 'dispatcher'));
+    return dispatcher === undefined ? init : Object.assign(init, { dispatcher });
+  }
+
+  /** Must be called when the promise of `fetch` has settled. After that, there are no more redirects. */
+  settled(): void {
+    this.#isSettled = true;
+    if (this.#end !== undefined) this.#exchange.ended(this.#end, this.#error);
+  }
+
   /**
    * Creates the dispatcher for the `fetch`.
    *
    * @param given - Dispatcher that the caller passed, if any.
    * @returns An observed dispatcher with the same behaviour; `undefined` when there is no dispatcher to observe.
    */
-  dispatcher(given: unknown): object | undefined {
+  #dispatcher(given: unknown): object | undefined {
     const inner = given ?? globalDispatcher();
     if (!isDispatcher(inner)) return undefined;
     const dispatch: Dispatch = (options, handler) => {
@@ -83,12 +99,6 @@ export class FetchObserver {
     });
   }
 
-  /** Must be called when the promise of `fetch` has settled. After that, there are no more redirects. */
-  settled(): void {
-    this.#isSettled = true;
-    if (this.#end !== undefined) this.#exchange.ended(this.#end);
-  }
-
   #observe(options: object, handler: object): object {
     this.#requests += 1;
     this.#end = undefined;
@@ -109,10 +119,11 @@ export class FetchObserver {
         this.#hasStarted = true;
         if (request === this.#requests) this.#exchange.statusReceived(status);
       },
-      ended: (end) => {
+      ended: (end, error) => {
         if (request !== this.#requests) return;
         this.#end = end;
-        if (this.#isSettled) this.#exchange.ended(end);
+        this.#error = error;
+        if (this.#isSettled) this.#exchange.ended(end, error);
       },
     });
   }

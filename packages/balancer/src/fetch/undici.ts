@@ -5,6 +5,7 @@
  * @module undici
  */
 
+import { InvalidArgumentError } from '@synod/core';
 import type { Dispatcher } from 'undici';
 import type { Balancer } from '../balancer.js';
 import type { Pick } from '../pick.js';
@@ -34,7 +35,7 @@ export interface BalanceInterceptor extends Dispatcher.DispatcherComposeIntercep
 /**
  * Creates an interceptor that sends each request to one of the servers, regardless of the request's origin.
  *
- * @throws InvalidArgumentError when an address is not valid or is given twice.
+ * @throws InvalidArgumentError when an option is not valid, or an address is not valid or is given twice.
  * @example
  * ```ts
  * import { Agent, request } from 'undici';
@@ -49,6 +50,10 @@ export function balance(
   servers: readonly (string | URL | Server)[],
   options: BalancingOptions = {},
 ): BalanceInterceptor {
+  if ('healthCheck' in Object(options))
+    throw new InvalidArgumentError(
+      'the interceptor has no option healthCheck, because nothing would end its checks: use balancedFetch of @synod/balancer/fetch',
+    );
   const balancing = resolveBalancing(servers, options);
   // Undici's retries dispatch a request again with the same handler, so the handler identifies the request.
   const triedBy = new WeakMap<object, string[]>();
@@ -69,7 +74,7 @@ export function balance(
         );
         return dispatch(routed, observeHandler(handler, observer));
       } catch (error) {
-        exchange?.ended('cancelled');
+        exchange?.ended('localFailure', error);
         return reportError(handler, error);
       }
     };
@@ -119,10 +124,10 @@ function observerOf(exchange: Exchange, body: unknown, remember: (mayBeRetried: 
       exchange.statusReceived(status);
       exchange.answered();
     },
-    ended: (end) => {
+    ended: (end, error) => {
       if (end !== 'success') remember(true);
       // An error of the request's own body does not count against the server.
-      exchange.ended(end === 'failure' && hasFailed(body) ? 'cancelled' : end);
+      exchange.ended(end === 'failure' && hasFailed(body) ? 'localFailure' : end, error);
     },
   };
 }
