@@ -517,7 +517,10 @@ export class InternalNode<Result> implements ClusterNode<Result> {
 
   #stop(drainMs: number): Promise<void> {
     // The saved members are written beside the log, so they must be complete before its directory is unlocked.
-    this.#stopped ??= this.#addresses.close().then(() => this.#loop.close(drainMs));
+    this.#stopped ??= this.#addresses
+      .close()
+      .then(() => this.#loop.close(drainMs))
+      .catch(this.#options.onCloseError);
     this.#loop.stop();
     return this.#stopped;
   }

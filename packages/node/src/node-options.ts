@@ -139,6 +139,8 @@ export interface InternalNodeOptions<Result> extends Omit<NodeOptions<Result>, '
   readonly joinNeedsAdd?: boolean | undefined;
   /** The node's promise `failed`, from `reportFailure`. Default: one that never ends the process. */
   readonly failed?: Promise<never> | undefined;
+  /** Receives an error of the platform while the node closes. Default: `close` rejects with it. */
+  readonly onCloseError?: ((error: Error) => void) | undefined;
   /** Ticks and an engine, for simulations. */
   readonly tuning?: NodeTuning | undefined;
   /**
@@ -173,6 +175,7 @@ const optionNames: readonly (keyof InternalNodeOptions<unknown>)[] = [
   'joinNeedsAdd',
   'limits',
   'failed',
+  'onCloseError',
   'tuning',
   'evaluate',
   'wrapEngine',

@@ -1,7 +1,13 @@
 /** What the failure of a node does to the process of its application. */
-import { rm } from 'node:fs/promises';
+import { readdir, readFile, rm } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
+import {
+  cleanUp,
+  eventually,
+  reservePorts,
+  Subprocess,
+  temporaryDirectory,
+} from '@synod/testing/internal/processes';
 import { afterAll, describe, expect, it } from 'vitest';
 import { embed } from '../src/index.js';
 
@@ -19,7 +25,7 @@ describe.concurrent.each(['embed', 'open', 'openSystemNode'])('a node of %s', (p
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
   });
 
-  it.each(['handled', 'closing'])('warns, and lets the process live: %s', async (scenario) => {
+  it.each(['handled', 'closing', 'closingIdle'])('warns, and lets the process live: %s', async (scenario) => {
     expect(await run(product, scenario)).toMatchObject({
       code: 0,
       stdout: 'lives\n',
@@ -30,6 +36,14 @@ describe.concurrent.each(['embed', 'open', 'openSystemNode'])('a node of %s', (p
   it.each(['starting', 'removed'])('leaves no unhandled rejection: %s', async (scenario) => {
     expect(await run(product, scenario)).toMatchObject({ code: 0, stdout: 'lives\n' });
   });
+});
+
+it.concurrent.each(['embed', 'open'])('the recording of %s reaches the failure', async (product) => {
+  const { code, directory } = await run(product, 'recorded');
+  const folder = `${directory}/recording`;
+  const files = await Promise.all((await readdir(folder)).map((name) => readFile(`${folder}/${name}`)));
+  expect(code).toBe(1);
+  expect(files.join()).toContain('identity was deleted');
 });
 
 it.concurrent('a diverged node warns, and lets the process live', async () => {
@@ -55,14 +69,15 @@ it.concurrent('a node tells its peers why it has failed, before its process ends
   await failing.printed('works');
   await rm(`${directory}/n2/identity`);
   expect(await failing.ended).toMatchObject({ code: 1 });
-  await expect
-    .poll(async () => (await survivor.explain()).summary)
-    .toMatch(/it failed.*identity was deleted/);
+  await eventually(async () => {
+    const { summary } = await survivor.explain();
+    expect(summary).toMatch(/it failed.*identity was deleted/);
+  });
 });
 
 async function run(product: string, scenario: string, ...flags: string[]) {
   const directory = await temporaryDirectory('failure');
   const port = String(await reservePorts(3));
-  return await new Subprocess([process.execPath, ...flags, program, directory, product, scenario, port])
-    .ended;
+  const command = [process.execPath, ...flags, program, directory, product, scenario, port];
+  return { directory, ...(await new Subprocess(command).ended) };
 }

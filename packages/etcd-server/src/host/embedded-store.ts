@@ -148,7 +148,7 @@ async function openStore(
   const endpoint = serve?.url ?? host.port?.publicUrl(node.urlsOf(id).peer);
   void host.publish(id, endpoint === undefined ? [] : [endpoint]);
   node.onFailure(() => onEnding?.());
-  const failed = reportFailure(node, failureOf(node));
+  const failed = reportFailure(node, failureOf(node), () => observer.recorder?.save());
   // The processes that share a node open it again.
   if (isShared) failed.catch(() => undefined);
   // With the alarm, the store watches the memory itself, and refuses writes before it runs out.

@@ -8,7 +8,7 @@ import { listPeers } from '../joining/peers-option.js';
 import { type CommonNodeOptions, commonOptionNames, type InternalNodeOptions } from '../node-options.js';
 import { checkEffects, type NodeSettings, parseSettings, pickSettings } from '../settings/settings.js';
 import type { PeerCredentials } from './join-route.js';
-import { eventWarnings } from './node-warnings.js';
+import { eventWarnings, warn } from './node-warnings.js';
 import { simulated } from './simulated-parts.js';
 import { defaultCluster, openSystemPlatform, type SystemPlatformOptions } from './system-platform.js';
 
@@ -120,6 +120,8 @@ export async function prepareApplicationNode(
       warnAbout(event);
       return onEvent?.(event);
     },
+    // No data is lost: the next start recovers the log as after a crash.
+    onCloseError: ({ message }) => warn(`${id} has stopped: ${message}`),
   };
 }
 

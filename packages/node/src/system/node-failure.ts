@@ -10,13 +10,16 @@ import { warn } from './node-warnings.js';
  * unless the application adds one. Synod's own code may add one only when the application closes the node.
  *
  * @param failure - Rejects when the node fails after a successful start.
+ * @param saveEvidence - Writes what would otherwise be lost with the process. It must not take long.
  */
 export async function reportFailure(
   { id, platform }: Pick<InternalNode<unknown>, 'id' | 'platform'>,
   failure: Promise<never>,
+  saveEvidence?: () => Promise<void> | undefined,
 ): Promise<never> {
   const error = await failure.catch((reason: SynodError) => reason);
   warn(`${id} has stopped: ${error.message}`);
+  await saveEvidence?.();
   // The transport sends the reason to the peers at the end of this turn, so the process may end only in the next one.
   await new Promise<void>((resolve) => platform.defer(() => platform.defer(resolve)));
   throw error;

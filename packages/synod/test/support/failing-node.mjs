@@ -41,7 +41,7 @@ await injectDiskFault(
   disk,
 );
 
-await { unhandled, handled, closing, starting, wiped, removed, diverged }[scenario]();
+await { unhandled, handled, closing, closingIdle, recorded, starting, wiped, removed, diverged }[scenario]();
 await sleep(200);
 console.log('lives');
 process.exit();
@@ -70,6 +70,20 @@ async function closing() {
   await write(node);
   breakDisk();
   await Promise.all([assert.rejects(write(node)), node.close()]);
+}
+
+async function closingIdle() {
+  const node = await start('n1');
+  await write(node);
+  breakDisk();
+  await node.close();
+}
+
+async function recorded() {
+  const node = await start('n1', { monitoring: { record: { directory: `${directory}/recording` } } });
+  await write(node);
+  await rm(`${directory}/n1/identity`);
+  await sleep(patient.timeoutMs);
 }
 
 /** Breaks the disk at each call of a start in turn, and aborts other starts. */

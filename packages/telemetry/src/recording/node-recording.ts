@@ -4,6 +4,7 @@
  */
 
 import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type ConsensusEngine,
   type EngineMessage,
@@ -34,6 +35,8 @@ export type RecordingEvent =
 /** Default size limit of a node's recording. */
 const recordBytesMaxDefault = parseSettings({}, 'program').recordBytesMax;
 const flushMs = 100;
+/** Maximum time for which the end of a process waits for the disk. */
+const savingMsMax = 1000;
 /** Maximum time that one file covers. */
 const fileMsMax = 5 * 60_000;
 /**
@@ -190,6 +193,12 @@ export class NodeRecording {
     this.#recorder?.flush();
     await this.#written;
     return this.#files.newest(bytes, sinceMs);
+  }
+
+  /** Writes the buffered records before the process ends. Gives up after a second, because the disk may hang. */
+  async save(): Promise<void> {
+    this.#recorder?.flush();
+    await Promise.race([this.#written, sleep(savingMsMax, undefined, { ref: false })]);
   }
 
   /** Ends the recording with the engine's fingerprint, and waits until the recording is written. */
