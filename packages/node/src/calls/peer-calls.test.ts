@@ -1,6 +1,7 @@
 import { ByteReader, CallRefusedError, Random, SynodError, type Transport } from '@synod/core';
 import { ManualClock } from '@synod/core/memory';
 import { expect, it, vi } from 'vitest';
+import { ReplicaFailedError } from '../contracts/errors.js';
 import type { Platform } from '../contracts/platform.js';
 import { PeerCalls } from './peer-calls.js';
 
@@ -82,6 +83,16 @@ it.each([
   const refused = call(start('a'));
   await deliver(0, 1);
   expect(await refused).toMatchObject({ code, effect: 'none', retryable: true });
+});
+
+it('names the node that has stopped, so that the caller does not take the error for its own', async () => {
+  const { start, deliver } = network();
+  start('b').handleOwn('echo', () => Promise.reject(ReplicaFailedError.of('its disk has failed')));
+  const refused = call(start('a'));
+  await deliver(0, 1);
+  expect(await refused).toMatchObject({
+    message: expect.stringMatching(/^b answered: .*its disk has failed/),
+  });
 });
 
 it("reports the effect none for a user's handler only if that refuses the call itself", async () => {

@@ -306,7 +306,7 @@ export class PeerCalls {
       })
       .catch((thrown: unknown) => {
         const writer = this.#begin(types.failure, start, number);
-        writeError(writer, thrown);
+        writeError(writer, thrown, this.#platform.transport.local);
         transport.send(from, writer.view());
       });
   }
@@ -370,13 +370,13 @@ function retryable(code: string, message: string): SynodError {
   return new SynodError({ code, message, retryable: true });
 }
 
-function writeError(writer: ByteWriter, thrown: unknown): void {
+function writeError(writer: ByteWriter, thrown: unknown, id: NodeId): void {
   const error = isSynodError(thrown)
     ? thrown
     : new SynodError({ code: 'OUTCOME_UNKNOWN', message: describeThrown(thrown), effect: 'unknown' });
   const hasStopped = stoppedCodes.includes(error.code);
   writer.string(hasStopped ? 'PEER_STOPPED' : error.code);
-  writer.string(error.message);
+  writer.string(hasStopped ? `${id} answered: ${error.message}` : error.message);
   writer.boolean(error.effect === 'unknown');
   writer.boolean(hasStopped || error.retryable);
 }

@@ -26,3 +26,14 @@ test('renewals occupy one thread of the pool while the disk hangs, and continue 
   await vi.advanceTimersByTimeAsync(2_000);
   expect(utimes.mock.calls.length).toBeGreaterThan(1);
 });
+
+test('a disk that stores only a part of the lock is reported, and no other process is blamed', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'synod-lock-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const file = await open(new URL(import.meta.url));
+  await file.close();
+  vi.spyOn(Object.getPrototypeOf(file) as FileHandle, 'write')
+    .mockResolvedValueOnce({ bytesWritten: 10, buffer: '' })
+    .mockRejectedValueOnce(Object.assign(new Error('no space'), { code: 'ENOSPC' }));
+  await expect(lockDirectory(directory)).rejects.toMatchObject({ code: 'ENOSPC' });
+});

@@ -95,7 +95,7 @@ export async function lockDirectory(directory: string, silenceMs = 5 * renewEver
     const respondsOrRenews = async () => (await isListening(socket)) || (await isRenewed(path, silenceMs));
     const mayBeHeld = owner !== undefined && !(await hasThreadEnded(owner, file));
     if (mayBeHeld && (isRunning(owner, own) ?? (await respondsOrRenews()))) throw lockedBy(owner, directory);
-    await file.write(`\n${JSON.stringify(own)}`);
+    await append(file, `\n${JSON.stringify(own)}`);
     const { ino, size } = await file.stat();
     // A takeover appends a line, so an unchanged length saves reading the file.
     const isOwned = (disk: Disk, mustRead: boolean) =>
@@ -128,6 +128,15 @@ export const processTable = {
     return other && isRunning(other, describeProcess(0, false));
   },
 };
+
+/** A nearly full disk stores a part without an error, which only the next write reports. */
+async function append(file: FileHandle, line: string): Promise<void> {
+  let rest = Buffer.from(line);
+  while (rest.length > 0) {
+    const { bytesWritten } = await file.write(rest);
+    rest = rest.subarray(bytesWritten);
+  }
+}
 
 function lockInKernel(folder: FileHandle): Promise<'taken' | 'busy' | 'unsupported'> {
   return new Promise<'taken' | 'busy' | 'unsupported'>((resolve, reject) => {
