@@ -171,14 +171,15 @@ export class Balancer<E extends Endpoint = Endpoint> {
     if (!pick.end(this)) return false;
     const nowMs = this.#clock.lenientAt(outcome.nowMs);
     const { slot } = pick;
+    const isOutdated = this.#table.endOutdated(slot, pick.pickedAtMs);
     this.#table.count(slot, -1);
     const row = this.#table.rows[slot];
     if (!row?.isListed) return true;
     const latencyMs = latencyOf(pick, outcome, nowMs);
     row.statistics.add(outcome, latencyMs, pick.isAnswered);
-    const result = outcome.isExcused ? 'cancelled' : outcome.result;
+    const result = outcome.isExcused || isOutdated ? 'cancelled' : outcome.result;
     try {
-      this.#strategy.ended?.(slot, result, latencyMs, nowMs, pick);
+      if (!isOutdated) this.#strategy.ended?.(slot, result, latencyMs, nowMs, pick);
     } finally {
       this.#health?.ended?.(slot, result, latencyMs, nowMs, pick);
     }
@@ -194,6 +195,16 @@ export class Balancer<E extends Endpoint = Endpoint> {
   advance(nowMs: number): void {
     const steadyMs = this.#clock.lenientAt(nowMs);
     this.#health?.advance(steadyMs);
+  }
+
+  /**
+   * Stops counting the requests that an endpoint has in flight as its load, and as evidence of its health or speed.
+   * {@link status} still counts them. Requests that hang could otherwise keep a repaired endpoint out of use.
+   *
+   * @internal
+   */
+  outdateRequests(id: string): void {
+    this.#table.outdate(this.#table.slotOf(id) ?? noSlot, this.#clock.lenientAt(Number.NaN));
   }
 
   /**

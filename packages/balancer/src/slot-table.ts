@@ -16,6 +16,8 @@ interface Row<E extends Endpoint> {
   /** Weight times share; 0 while the endpoint is not in the set or is excluded from the current pick. */
   effective: number;
   inFlight: number;
+  /** The requests in flight that strategies ignore, and the time up to which they were picked. */
+  readonly outdated: { count: number; untilMs: number };
   readonly statistics: RequestStatistics;
   /** Whether the endpoint is in the set. If not, its slot is kept only for its requests in flight. */
   isListed: boolean;
@@ -131,6 +133,23 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
     this.#free.push(slot);
   }
 
+  /** Makes strategies ignore the requests that an endpoint has in flight now. */
+  outdate(slot: Slot, nowMs: number): void {
+    const row = this.rows[slot];
+    if (row === undefined) return;
+    row.outdated.count = row.inFlight;
+    row.outdated.untilMs = nowMs;
+    this.version += 1;
+  }
+
+  /** Counts the end of a request if it is outdated, and returns whether it is. */
+  endOutdated(slot: Slot, pickedAtMs: number): boolean {
+    const outdated = this.rows[slot]?.outdated;
+    if (outdated === undefined || outdated.count === 0 || pickedAtMs > outdated.untilMs) return false;
+    outdated.count -= 1;
+    return true;
+  }
+
   /** Adds an endpoint to the set or updates it, and returns its slot. */
   #put(endpoint: E): Slot {
     const slot = this.#slotById.get(endpoint.id) ?? this.#free.pop() ?? this.rows.length;
@@ -146,6 +165,7 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
       share,
       effective: weight * share,
       inFlight,
+      outdated: known?.outdated ?? { count: 0, untilMs: 0 },
       statistics,
       isListed: true,
     };
@@ -206,9 +226,10 @@ export class EndpointView {
     return this.#table.weight(slot);
   }
 
-  /** Returns the number of requests in flight. */
+  /** Returns the number of requests in flight, without those from before health checks marked or unmarked the endpoint. */
   inFlight(slot: Slot): number {
-    return this.#table.inFlight(slot);
+    const row = this.#table.rows[slot];
+    return row === undefined ? 0 : row.inFlight - row.outdated.count;
   }
 
   /** Returns the id of an endpoint. */

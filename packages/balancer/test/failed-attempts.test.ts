@@ -151,3 +151,16 @@ it.each<readonly [string, BalancedFetchOptions]>([
   await client(path).catch(String);
   expect(client.balancer.status()[0]?.reason).toBe(`Has its full weight. Latest failure: ${cause}.`);
 });
+
+it.each(['follow', 'error'] as const)('a redirect that fails with "%s" is a failure', async (redirect) => {
+  const [server = expect.unreachable()] = await startServers(1);
+  onTestFinished(() => server.stop());
+  server.handler = (_, response) => void response.writeHead(302, { location: '/loop' }).end();
+  const health = new EndpointHealth();
+  const client = balancedFetch([server.url], { health });
+  await expect(client(path, { redirect })).rejects.toThrow();
+  expect(client.balancer.status()).toMatchObject([
+    { requests: { success: 0, failure: 1 }, reason: expect.stringContaining('redirect not followed') },
+  ]);
+  expect(health.status()).toMatchObject([{ failuresInARow: 0 }]);
+});

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { type BalancedFetchOptions, balancedFetch } from '../src/fetch/index.js';
 import { balance } from '../src/fetch/undici.js';
 import { EndpointHealth, type HealthEvent, Random } from '../src/index.js';
+import { strategies } from './every-strategy.js';
 import { startServers } from './servers.js';
 
 const path = '/health?token=secret';
@@ -85,6 +86,51 @@ describe('in virtual time', () => {
     expect(reasons()[0]).toBe('Marked unhealthy. Has to pass more health checks.');
     await pass(100);
     expect(await used()).toBe('ab');
+  });
+
+  describe.each(['default', 'LeastRequest', 'PeakEwma', 'Maglev'] as const)(
+    'with the strategy %s',
+    (name) => {
+      it.each(['stay open', 'are answered'])(
+        'a server returns after a hang whose requests %s',
+        async (fate) => {
+          const repair = deferred();
+          let isHung = false;
+          const client = balancedFetch(['http://a', 'http://b', 'http://c'], {
+            strategy: strategies[name](new Random(1)),
+            healthCheck: { path, random: new Random(1) },
+            fetch: async (url) => {
+              if (isHung && String(url).startsWith('http://a')) await repair.promise;
+              await new Promise((resolve) => setTimeout(resolve, 10));
+              return new Response();
+            },
+          });
+          const load = setInterval(() => void client('/'), 200);
+          onTestFinished(() => clearInterval(load));
+          const successes = () => client.balancer.status()[0]?.requests.success ?? 0;
+          await pass(4000);
+          isHung = true;
+          await pass(60_000);
+          const hung = client.balancer.status()[0]?.inFlight ?? 0;
+          expect(hung).toBeGreaterThan(0);
+          const before = successes() + (fate === 'are answered' ? hung : 0);
+          isHung = false;
+          if (fate === 'are answered') repair.resolve();
+          await pass(10_000);
+          expect(successes()).toBeGreaterThan(before);
+        },
+      );
+    },
+  );
+
+  it('the last resort is an ejected server that passes its checks, not one that fails them', async () => {
+    const { checks, requests, client, used } = setUp(['http://a', 'http://b', 'http://c']);
+    Object.assign(checks, { b: 500, c: 500 });
+    await pass(8000);
+    requests.a = 503;
+    for (let count = 0; count < 5; count++) await client('/', { method: 'POST' });
+    requests.a = 200;
+    expect(await used()).toBe('a');
   });
 
   it('no timer runs without the option', async () => {

@@ -94,10 +94,12 @@ export function startAttempt(
       );
       return resultOf(response, exchange, observer, origin);
     } catch (error) {
+      const hasFailed = response === undefined && outgoing.signal?.aborted !== true;
+      if (hasFailed) observer.rejected(error);
       observer.settled();
       // If the request did not pass through the observed dispatcher, the cause of the error is unknown. The error
       // counts as a failure of the server, because the arguments were already validated.
-      const isUnknown = response === undefined && !observer.isUsed && outgoing.signal?.aborted !== true;
+      const isUnknown = hasFailed && !observer.isUsed;
       exchange.ended(isUnknown ? 'failure' : 'cancelled', error);
       if (response !== undefined) discard(response);
       return {

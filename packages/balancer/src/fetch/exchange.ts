@@ -149,6 +149,7 @@ export class Exchange {
   /** Says why the request did not succeed. */
   #cause(end: ExchangeEnd, error: unknown): string {
     if (this.hasFailingStatus) return `status ${this.#status}`;
+    if (end === 'localFailure' && this.#status >= 300 && this.#status < 400) return 'redirect not followed';
     if (end === 'failure' || end === 'localFailure') return describeError(error);
     if (this.#status >= 400) return `status ${this.#status}`;
     if (end === 'timeout') return 'timeout';

@@ -151,7 +151,9 @@ export class HealthChecker {
     const hasPassingServer = usable.some(({ hasPassed }) => hasPassed);
     for (const [id, server] of this.#servers) {
       const isWorse = server.isMarked ? usable.length > 0 : hasPassingServer && !server.hasPassed;
-      server.isMarked = isWorse && !isHealthy(server);
+      const isMarked = isWorse && !isHealthy(server);
+      if (isMarked !== server.isMarked) this.#balancing.balancer.outdateRequests(id);
+      server.isMarked = isMarked;
       this.#health.reportCheck(id, server.cause, server.isMarked);
     }
   }

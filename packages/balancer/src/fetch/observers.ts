@@ -64,6 +64,13 @@ export class FetchObserver {
     return dispatcher === undefined ? init : Object.assign(init, { dispatcher });
   }
 
+  /** Notes that `fetch` has rejected. After a complete response, that is a redirect which it did not follow. */
+  rejected(error: unknown): void {
+    if (this.#end !== 'success') return;
+    this.#end = 'localFailure';
+    this.#error = error;
+  }
+
   /** Must be called when the promise of `fetch` has settled. After that, there are no more redirects. */
   settled(): void {
     this.#isSettled = true;
