@@ -226,7 +226,7 @@ export class EndpointView {
     return this.#table.weight(slot);
   }
 
-  /** Returns the number of requests in flight, without those from before health checks marked or unmarked the endpoint. */
+  /** Returns the number of requests in flight, without those from before health checks found a fault or a repair. */
   inFlight(slot: Slot): number {
     const row = this.#table.rows[slot];
     return row === undefined ? 0 : row.inFlight - row.outdated.count;

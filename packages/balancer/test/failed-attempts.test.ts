@@ -1,6 +1,8 @@
 /** How `status()` counts the attempts that do not succeed, and how it names their causes. */
-import type { ServerResponse } from 'node:http';
-import { Agent, fetch as undiciFetch } from 'undici';
+import { once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { Agent, ProxyAgent, fetch as undiciFetch } from 'undici';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type BalancedFetchOptions, balancedFetch } from '../src/fetch/index.js';
 import { balance } from '../src/fetch/undici.js';
@@ -152,10 +154,15 @@ it.each<readonly [string, BalancedFetchOptions]>([
   expect(client.balancer.status()[0]?.reason).toBe(`Has its full weight. Latest failure: ${cause}.`);
 });
 
-it.each(['follow', 'error'] as const)('a redirect that fails with "%s" is a failure', async (redirect) => {
+it.each([
+  ['follow', 'end'],
+  ['error', 'end'],
+  ['follow', 'flushHeaders'],
+  ['error', 'flushHeaders'],
+] as const)('a redirect that fails with "%s" after %s is a failure', async (redirect, last) => {
   const [server = expect.unreachable()] = await startServers(1);
   onTestFinished(() => server.stop());
-  server.handler = (_, response) => void response.writeHead(302, { location: '/loop' }).end();
+  server.handler = (_, response) => void response.writeHead(302, { location: '/loop' })[last]();
   const health = new EndpointHealth();
   const client = balancedFetch([server.url], { health });
   await expect(client(path, { redirect })).rejects.toThrow();
@@ -163,4 +170,17 @@ it.each(['follow', 'error'] as const)('a redirect that fails with "%s" is a fail
     { requests: { success: 0, failure: 1 }, reason: expect.stringContaining('redirect not followed') },
   ]);
   expect(health.status()).toMatchObject([{ failuresInARow: 0 }]);
+});
+
+it('a tunnel that a proxy refuses is a failure, although undici reports an abort', async () => {
+  const proxy = createServer().listen(0, '127.0.0.1');
+  proxy.on('connect', (_, socket) => socket.end('HTTP/1.1 503 Service Unavailable\r\n\r\n'));
+  await once(proxy, 'listening');
+  const dispatcher = new ProxyAgent(`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
+  onTestFinished(() => dispatcher.destroy().then(() => void proxy.close()));
+  const client = balancedFetch(['https://127.0.0.1:4433']);
+  await expect(client(path, { dispatcher } as never)).rejects.toThrow();
+  expect(client.balancer.status()).toMatchObject([
+    { requests: { cancelled: 0, failure: 1 }, reason: expect.stringContaining('status 503 from the proxy') },
+  ]);
 });

@@ -91,35 +91,36 @@ describe('in virtual time', () => {
   describe.each(['default', 'LeastRequest', 'PeakEwma', 'Maglev'] as const)(
     'with the strategy %s',
     (name) => {
-      it.each(['stay open', 'are answered'])(
-        'a server returns after a hang whose requests %s',
-        async (fate) => {
-          const repair = deferred();
-          let isHung = false;
-          const client = balancedFetch(['http://a', 'http://b', 'http://c'], {
-            strategy: strategies[name](new Random(1)),
-            healthCheck: { path, random: new Random(1) },
-            fetch: async (url) => {
-              if (isHung && String(url).startsWith('http://a')) await repair.promise;
-              await new Promise((resolve) => setTimeout(resolve, 10));
-              return new Response();
-            },
-          });
-          const load = setInterval(() => void client('/'), 200);
-          onTestFinished(() => clearInterval(load));
-          const successes = () => client.balancer.status()[0]?.requests.success ?? 0;
-          await pass(4000);
-          isHung = true;
-          await pass(60_000);
-          const hung = client.balancer.status()[0]?.inFlight ?? 0;
-          expect(hung).toBeGreaterThan(0);
-          const before = successes() + (fate === 'are answered' ? hung : 0);
-          isHung = false;
-          if (fate === 'are answered') repair.resolve();
-          await pass(10_000);
-          expect(successes()).toBeGreaterThan(before);
-        },
-      );
+      it.each([
+        [60, 'stay open'],
+        [60, 'are answered'],
+        [6, 'stay open'],
+      ])('a server returns after a hang of %i s whose requests %s', async (seconds, fate) => {
+        const repair = deferred();
+        let isHung = false;
+        const client = balancedFetch(['http://a', 'http://b', 'http://c'], {
+          strategy: strategies[name](new Random(1)),
+          healthCheck: { path, random: new Random(1) },
+          fetch: async (url) => {
+            if (isHung && String(url).startsWith('http://a')) await repair.promise;
+            await new Promise((resolve) => setTimeout(resolve, 10));
+            return new Response();
+          },
+        });
+        const load = setInterval(() => void client('/'), 200);
+        onTestFinished(() => clearInterval(load));
+        const successes = () => client.balancer.status()[0]?.requests.success ?? 0;
+        await pass(4000);
+        isHung = true;
+        await pass(1000 * seconds);
+        const hung = client.balancer.status()[0]?.inFlight ?? 0;
+        expect(hung).toBeGreaterThan(0);
+        const before = successes() + (fate === 'are answered' ? hung : 0);
+        isHung = false;
+        if (fate === 'are answered') repair.resolve();
+        await pass(10_000);
+        expect(successes()).toBeGreaterThan(before);
+      });
     },
   );
 

@@ -1,5 +1,5 @@
 /**
- * Describes errors for `status()`. Only the code of an error is used, because its message can contain a URL or a header.
+ * Describes errors for `status()`. The message of an error is never shown, because it can contain a URL or a header.
  */
 
 /** The first pattern that matches a code applies. */
@@ -17,6 +17,8 @@ const descriptions: readonly (readonly [codes: RegExp, description: string])[] =
 /** Returns a few words about an error of `fetch`, undici or a socket, such as `connection refused (ECONNREFUSED)`. */
 export function describeError(error: unknown): string {
   if (isTimeout(error)) return 'timeout';
+  const refusal = proxyStatusOf(error);
+  if (refusal !== undefined) return `status ${refusal} from the proxy`;
   const code = codeOf(error);
   if (code === undefined) return 'network error';
   const [, description = 'error'] = descriptions.find(([codes]) => codes.test(code)) ?? [];
@@ -28,13 +30,26 @@ export function isTimeout(reason: unknown): boolean {
   return typeof reason === 'object' && reason !== null && 'name' in reason && reason.name === 'TimeoutError';
 }
 
-/** Returns the first code of an error and its causes. An `AggregateError` has one error for each address of a name. */
-function codeOf(error: unknown): string | undefined {
-  let at = error;
-  for (let depth = 0; depth < 5; depth++) {
-    const { code, cause, errors } = Object(at);
-    if (typeof code === 'string' && /^\w{1,64}$/.test(code)) return code;
-    at = cause ?? errors?.[0];
+/** Returns the status with which a proxy has refused a tunnel. Undici reports that as an abort, with only this message. */
+export function proxyStatusOf(error: unknown): string | undefined {
+  for (const { message } of causesOf(error)) {
+    const status = /^Proxy response \((\d{3})\)/.exec(String(message))?.[1];
+    if (status !== undefined) return status;
   }
   return undefined;
+}
+
+function codeOf(error: unknown): string | undefined {
+  for (const { code } of causesOf(error))
+    if (typeof code === 'string' && /^\w{1,64}$/.test(code)) return code;
+  return undefined;
+}
+
+/** Yields an error and its first causes. An `AggregateError` has one error for each address of a name. */
+function* causesOf(error: unknown): Generator<{ readonly code?: unknown; readonly message?: unknown }> {
+  let at = Object(error);
+  for (let depth = 0; depth < 5; depth++) {
+    yield at;
+    at = Object(at.cause ?? at.errors?.[0]);
+  }
 }

@@ -125,6 +125,8 @@ export class HealthChecker {
   /** @param cause - Why the check has failed; `undefined` if it has passed. */
   #ended(server: CheckedServer, cause: string | undefined): void {
     const { balancer, servers, nowMs, runGuarded } = this.#balancing;
+    // Also after a hang that has caused no mark, requests may be lost.
+    if (server.cause === 'timeout' && cause === undefined) balancer.outdateRequests(server.endpoint.id);
     server.cancel = undefined;
     server.cause = cause;
     server.hasPassed = cause === undefined;

@@ -2,7 +2,7 @@
  * Observes a request through the callbacks of its undici handler. This shows when a response body has ended, without
  * reading the response.
  */
-import { isTimeout } from './causes.js';
+import { isTimeout, proxyStatusOf } from './causes.js';
 import { type ExchangeEnd, isServerFault } from './exchange.js';
 
 /** Receives the events of a request. */
@@ -68,6 +68,7 @@ class ObservedHandler {
 
   protected failed(error: unknown): void {
     if (isTimeout(error)) this.observer.ended('timeout');
+    else if (proxyStatusOf(error) !== undefined) this.observer.ended('failure', error);
     else if (this.isAborted || Object(error).name === 'AbortError') this.observer.ended('cancelled');
     else this.observer.ended(isServerFault(error) ? 'failure' : 'localFailure', error);
   }

@@ -34,6 +34,8 @@ export class FetchObserver {
   #end: ExchangeEnd | undefined;
   #error: unknown;
   #hasStarted = false;
+  /** Whether the latest request has a status line. */
+  #hasStatus = false;
   #isSettled = false;
 
   /**
@@ -64,9 +66,9 @@ export class FetchObserver {
     return dispatcher === undefined ? init : Object.assign(init, { dispatcher });
   }
 
-  /** Notes that `fetch` has rejected. After a complete response, that is a redirect which it did not follow. */
+  /** Notes that `fetch` has rejected. After a status line, that is a redirect which it did not follow. */
   rejected(error: unknown): void {
-    if (this.#end !== 'success') return;
+    if (!this.#hasStatus || this.#end === 'failure') return;
     this.#end = 'localFailure';
     this.#error = error;
   }
@@ -109,6 +111,7 @@ export class FetchObserver {
   #observe(options: object, handler: object): object {
     this.#requests += 1;
     this.#end = undefined;
+    this.#hasStatus = false;
     const request = this.#requests;
     if (request > 1 && 'origin' in options && String(options.origin) !== this.#origin) {
       this.#exchange.ended('success');
@@ -124,7 +127,9 @@ export class FetchObserver {
       },
       statusReceived: (status) => {
         this.#hasStarted = true;
-        if (request === this.#requests) this.#exchange.statusReceived(status);
+        if (request !== this.#requests) return;
+        this.#hasStatus = status >= 200;
+        this.#exchange.statusReceived(status);
       },
       ended: (end, error) => {
         if (request !== this.#requests) return;
