@@ -39,11 +39,8 @@ const countingTimers = [
   'apps/dashboard/src/cluster/clients-panel.test.ts',
   'packages/etcd-client/test/progress.test.ts',
   'packages/etcd-server/test/closing-writes.test.ts',
-  'packages/etcd-server/test/jobs.test.ts',
   'packages/etcd-server/test/runs.test.ts',
 ];
-/** Needs a process of its own too, because an example may leave a socket open. */
-const docstringExamples = 'docs/test/docstring-examples.test.ts';
 /** The attacks use all the processor time that they can get, so they run last and alone. */
 const attacks = 'apps/lab/test/attacks.long.test.ts';
 
@@ -163,6 +160,8 @@ export default defineConfig({
         test: {
           name: 'unit-slow',
           ...inProcess,
+          // Some of these files count fake timers too, and reloading the packages adds little to their time.
+          isolate: true,
           runner: propertyRunner,
           include: slow,
           exclude: [...excluded, ...wholePrograms, ...simulations],
@@ -174,7 +173,7 @@ export default defineConfig({
           name: 'unit-isolated',
           ...inProcess,
           isolate: true,
-          include: [...countingTimers, docstringExamples],
+          include: countingTimers,
         },
       },
       {
@@ -199,7 +198,7 @@ export default defineConfig({
           name: 'processes',
           ...processes,
           include: isEssential ? essentials : wholePrograms,
-          exclude: [...excluded, ...smoke, ...simulations, attacks, docstringExamples],
+          exclude: [...excluded, ...smoke, ...simulations, attacks],
         },
       },
       {

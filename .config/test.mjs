@@ -77,9 +77,9 @@ for (const [signal, code] of Object.entries({ SIGHUP: 129, SIGINT: 130, SIGTERM:
 await runChecks(checksOfSource);
 const needsBuild = names.some((name) => !checksOfSource.includes(name));
 if (needsBuild && (await runTasks('build', ['build']))) {
-  // The simulator has no deadlines, so it uses the time in which the tests wait for timers and sockets.
+  // The simulator has no deadlines, so it uses the time in which the smoke tests wait for timers and sockets.
   const checking = runChecks(['seeds', 'simulation'], { lowPriority: true });
-  for (const group of ['tests', 'smoke', 'slow']) await runTests(group);
+  for (const group of ['smoke', 'tests', 'slow']) await runTests(group);
   await checking;
   await runChecks(['release', 'docs']);
   for (const group of ['essentials', 'processes']) await runTests(group);

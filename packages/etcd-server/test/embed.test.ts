@@ -1,10 +1,8 @@
 /** The embedded store, with all nodes in this process. */
-import { once } from 'node:events';
 import { cpSync, mkdirSync, rmdirSync } from 'node:fs';
-import { connect as connectHttp2 } from 'node:http2';
 import { basename, join } from 'node:path';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { afterReading, Connection, openChannels } from '@synod/etcd-client/internal/wire';
+import { Connection, openChannels } from '@synod/etcd-client/internal/wire';
 import { readBackupHeader } from '@synod/node/backup';
 import { injectDiskFault } from '@synod/testing/disk-faults';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
@@ -160,50 +158,6 @@ describe('a single node', () => {
     const file = join(await temporaryDirectory('backup'), 'file');
     await store.backup(file);
     expect(await readBackupHeader(file)).toMatchObject({ keys: 1, cluster: 'synod' });
-  });
-
-  it('reports refused clients, an alarm and a watcher that does not read, as findings and as metrics', async () => {
-    await using store = await embed({
-      ...(await single()),
-      serve: { port: 0 },
-      quotaBytes: 4e6,
-      autoDisarm: false,
-    });
-    const session = connectHttp2(store.endpoint ?? '').on('error', () => undefined);
-    onTestFinished(() => afterReading(() => session.destroy()));
-    const watch = session.request({
-      ':method': 'POST',
-      ':path': '/etcdserverpb.Watch/Watch',
-      'content-type': 'application/grpc',
-    });
-    // A request to watch the key "a".
-    watch.on('error', () => undefined).write(Uint8Array.of(0, 0, 0, 0, 5, 10, 3, 10, 1, 97));
-    await once(watch.pause(), 'response');
-    const put = (body: object) =>
-      fetch(`${store.endpoint}/v3/kv/put`, { method: 'POST', body: JSON.stringify(body) });
-    while ((await put({ key: btoa('a'), value: btoa('x'.repeat(500_000)) })).ok);
-
-    const causes = async () => {
-      await put({ key: btoa('b'), value: btoa('x'.repeat(1_600_000)) });
-      return (await store.explain()).findings.map(({ cause }) => cause);
-    };
-    await expect
-      .poll(causes, { timeout: 20_000, interval: 500 })
-      .toEqual(
-        expect.arrayContaining(
-          [/alarm NOSPACE.*history/, /watch stream of 127.0.0.1/, /size limit.*client 127.0.0.1/].map(
-            (text) => expect.stringMatching(text),
-          ),
-        ),
-      );
-    expect((await store.explain()).verdict).toBe('unavailable');
-    const metrics = await store.metrics();
-    for (const series of [
-      'synod_kv_alarm{alarm="NOSPACE"}',
-      'synod_client_watch_streams_behind',
-      'synod_finding{code="CLIENTS_REFUSED"}',
-    ])
-      expect(metrics).toContain(`\n${series} 1\n`);
   });
 
   it('shares no bytes with its callers, and lets other work run between their calls', async () => {

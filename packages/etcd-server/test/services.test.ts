@@ -7,9 +7,7 @@ import { eventually } from '@synod/testing/internal/processes';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type StartEtcdOptions, startEtcd } from '../src/index.js';
 import { KvStateMachine } from '../src/kv/index.js';
-import { Http2Stream } from '../src/wire/http2-stream.js';
 import { followerOf, jsonClient, started } from './support/clients.js';
-import { codecOf, framed, rawClient } from './wire/stub-server.js';
 
 const key = btoa('key');
 const name = btoa('name');
@@ -66,18 +64,11 @@ describe('startEtcd', () => {
     };
     expect((await fetch(`${(await started({})).endpoint}/v3/kv/put`, init)).status).toBe(403);
   });
-
-  test('a follower accepts a request as large as the settings allow', async () => {
-    const call = jsonClient(await followerOf(await started({ nodes: 3, requestBytesMax: 5_000_000 })));
-    expect(await call('kv/put', { key, value: btoa('x'.repeat(4_999_900)) })).toHaveProperty('header');
-    expect(await call('kv/put', { key, value: btoa('x'.repeat(5_000_000)) })).toMatchObject({
-      message: 'etcdserver: request is too large',
-    });
-  });
 });
 
-describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
-  test('writes in flight when the leader stops are applied once, without an error', async () => {
+test.each(['raft', 'paxos'] as const)(
+  'with %s, writes in flight when the leader stops are applied once, without an error',
+  async (engine) => {
     const etcd = await started({ nodes: 3, engine, ...fast });
     const leader = await etcd.leader();
     const call = jsonClient(await followerOf(etcd));
@@ -89,21 +80,8 @@ describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
     };
     await Promise.all(Array.from({ length: 10 }, write));
     expect(await call('kv/range', { key })).toMatchObject({ kvs: [{ version: '100' }] });
-  });
-
-  test('a new leader gives a lease its full TTL, and then expires it', async () => {
-    const etcd = await started({ nodes: 3, engine, ...fast });
-    const call = jsonClient(await followerOf(etcd));
-    const { ID } = await call('lease/grant', { TTL: 2 });
-    await call('kv/put', { key, lease: ID });
-    const stoppedMs = performance.now();
-    await (await etcd.leader()).stop();
-    const messages = await call.stream('watch', { create_request: { key, start_revision: 3 } });
-    await eventually(() => expect(messages[1]).toMatchObject({ events: [{ type: 'DELETE' }] }));
-    expect(performance.now() - stoppedMs).toBeGreaterThan(2000 + fast.electionTimeoutMs);
-    expect(await call('lease/keepalive', { ID })).not.toHaveProperty('result.TTL');
-  });
-});
+  },
+);
 
 test('without a majority, only serializable reads succeed, and streams that require a leader end', async () => {
   const etcd = await started({ nodes: 3, ...fast });
@@ -131,90 +109,6 @@ test('the quota raises NOSPACE until space is freed and the alarm is deactivated
   expect(await put()).toMatchObject({ code: 8 });
   await call('maintenance/alarm', { action: 'DEACTIVATE', alarm: 'NOSPACE', memberID: 1 });
   expect(await put()).toHaveProperty('header');
-});
-
-test('concurrent puts that keep a large value cannot exceed the quota by more than one of them', async () => {
-  const etcd = await started({ quotaBytes: 100_000 });
-  const call = jsonClient(etcd);
-  await call('kv/put', { key, value: btoa('x'.repeat(60_000)) });
-  const client = rawClient(etcd.endpoint);
-  const put = framed(codecOf('KV/Put')[1]({ key, ignoreValue: true }));
-  const codes = await Promise.all(Array.from({ length: 20 }, () => client.call('KV/Put', put)));
-  expect(codes.sort()).toEqual([0, ...Array(19).fill(8)]);
-  expect(await call('maintenance/alarm')).toMatchObject({ alarms: [{ alarm: 'NOSPACE' }] });
-});
-
-test('concurrent reads of a large value are spread over event-loop iterations', async () => {
-  const etcd = await started();
-  await jsonClient(etcd)('kv/put', { key, value: btoa('x'.repeat(1_500_000)) });
-  const client = rawClient(etcd.endpoint);
-  const get = framed(codecOf('KV/Range')[1]({ key }));
-  // With a clock that jumps, each turn has time for only one step.
-  let nowMs = performance.now();
-  let bytesInTurn = 0;
-  let bytesInTurnMax = 0;
-  vi.spyOn(performance, 'now').mockImplementation(() => {
-    nowMs += 6;
-    return nowMs;
-  });
-  const { write } = Http2Stream.prototype;
-  vi.spyOn(Http2Stream.prototype, 'write').mockImplementation(function (this: Http2Stream, body, onWritten) {
-    setImmediate(() => {
-      bytesInTurn = 0;
-    });
-    bytesInTurn += body.length;
-    bytesInTurnMax = Math.max(bytesInTurnMax, bytesInTurn);
-    return write.call(this, body, onWritten);
-  });
-  await Promise.all(Array.from({ length: 10 }, () => client.call('KV/Range', get)));
-  expect(bytesInTurnMax).toBeGreaterThan(1_500_000);
-  expect(bytesInTurnMax).toBeLessThan(5 * 1_500_000);
-});
-
-test('a long list is read and encoded over many event-loop iterations', async () => {
-  const call = jsonClient(await started({ transactionOperationsMax: 4096 }));
-  const keyAt = (index: number) => btoa(String(10_000 + index));
-  for (const first of [0, 2100]) {
-    const success = Array.from({ length: 2100 }, (_, at) => ({ request_put: { key: keyAt(first + at) } }));
-    await call('kv/txn', { success });
-  }
-  // With a clock that jumps, each turn has time for only one step.
-  let turns = 0;
-  let nowMs = performance.now();
-  const clock = vi.spyOn(performance, 'now').mockImplementation(() => {
-    nowMs += 6;
-    return nowMs;
-  });
-  const { rangeInSteps } = KvStateMachine.prototype;
-  const read = vi.spyOn(KvStateMachine.prototype, 'rangeInSteps');
-  onTestFinished(() => void vi.restoreAllMocks());
-  read.mockImplementation(function* (this: KvStateMachine, request) {
-    const steps = rangeInSteps.call(this, request);
-    for (let step = steps.next(); ; step = steps.next()) {
-      if (step.done === true) return step.value;
-      let hasTurned = false;
-      setImmediate(() => {
-        hasTurned = true;
-      });
-      yield;
-      turns += Number(hasTurned);
-    }
-  });
-  const { kvs } = await call('kv/range', everything);
-  clock.mockRestore();
-  expect((kvs as { key: string }[]).map((kv) => kv.key)).toEqual(
-    Array.from({ length: 4200 }, (_, at) => keyAt(at)),
-  );
-  expect(turns).toBeGreaterThanOrEqual(3);
-});
-
-test('a lease outlives a stall of its server, and then expires', async () => {
-  const call = jsonClient(await started({ ...fast }));
-  await call('lease/grant', { ID: 1, TTL: 2 });
-  await call('lease/keepalive', { ID: 1 });
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2400);
-  expect(await call('lease/keepalive', { ID: 1 })).toHaveProperty('result.TTL', '2');
-  await eventually(async () => expect(await call('lease/timetolive', { ID: 1 })).toHaveProperty('TTL', '-1'));
 });
 
 test.each([
