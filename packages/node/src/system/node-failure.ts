@@ -7,7 +7,8 @@ import { warn } from './node-warnings.js';
 
 /**
  * Warns of a failure, and returns the application's promise `failed`. It has no handler, so Node.js ends the process
- * unless the application adds one. Synod's own code may add one only when the application closes the node.
+ * unless the application adds one. Synod's own code may add one only when the application closes the node, or to open
+ * the node again, as `embedShared` does.
  *
  * @param failure - Rejects when the node fails after a successful start.
  * @param saveEvidence - Writes what would otherwise be lost with the process. It must not take long.
