@@ -17,13 +17,13 @@ const isEssential = process.env.SYNOD_ESSENTIALS !== undefined;
 // The name and the folder of a file say when it runs. CONTRIBUTING.md has the table.
 const excluded = ['**/{node_modules,dist,coverage}/**', ...(isLong ? [] : ['**/*.long.test.ts'])];
 const unitFolders = ['{packages,apps}/*/src', 'packages/*/test'];
-const slow = unitFolders.map((folder) => `${folder}/**/*.slow.test.ts`);
+const slow = unitFolders.map((folder) => `${folder}/**/*.{slow,long}.test.{ts,tsx}`);
 const simulations = [
   'apps/lab/src/simulate/*/*.test.ts',
   'packages/*/test/simulation/*.test.ts',
   'docs/test/*.slow.test.ts',
 ];
-const wholePrograms = ['{apps/*,docs}/test/**/*.test.ts', 'packages/*/test/**/*.e2e{,.*}.test.ts'];
+const wholePrograms = ['{apps/*,docs}/test/**/*.test.ts', 'packages/*/test/**/*.{e2e,essential}{,.*}.test.ts'];
 /** One short path through each product. */
 const smoke = ['{packages,apps}/*/test/smoke{,.e2e}.test.ts'];
 /** The tests of real processes that every change must pass, in addition to the smoke tests. */

@@ -55,6 +55,8 @@ Options:
   --all       the same, with processes instead of essentials
   --long      adds the tests that take minutes to the chosen groups; without names, also adds slow
   --force     ignores the cached results of builds and checks
+
+To run the tests of one package or file: npx vitest run PATH
 `;
 
 const startedAt = Date.now();

@@ -1,6 +1,6 @@
 /**
  * Follows the deployment guide with the exact command lines, environments and probes of the files in `deploy`. The test
- * plays the supervisor, the name service and the load balancer. Part of `npm test -- --long`.
+ * plays the supervisor, the name service and the load balancer. Part of `npm test -- --all --long`.
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';

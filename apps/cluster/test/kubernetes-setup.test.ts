@@ -1,4 +1,4 @@
-/** The setups of the Kubernetes guide: kubeadm's etcd Pod, and a control plane for tests. Part of `npm test -- --long`. */
+/** The setups of the Kubernetes guide: kubeadm's etcd Pod, and a control plane for tests. Part of `npm test -- --all --long`. */
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';

@@ -1,6 +1,6 @@
 /**
  * Executes printed remedies and the guide on rotation, with the certificates and tokens of the files in `deploy`. Part
- * of `npm test -- --long`.
+ * of `npm test -- --all --long`.
  */
 import * as fs from 'node:fs/promises';
 import type { ExplainDocument } from '@synod/telemetry';

@@ -1,4 +1,4 @@
-/** Upgrades a cluster under load from the build in `SYNOD_PREVIOUS` to this one, and back. Part of `npm test -- --long`. */
+/** Upgrades a cluster under load from the build in `SYNOD_PREVIOUS` to this one, and back. Part of `npm test -- --all --long`. */
 import * as path from 'node:path';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import {

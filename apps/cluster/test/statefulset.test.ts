@@ -1,4 +1,4 @@
-/** Runs "Operate the StatefulSet" of the deployment guide against a real control plane. Part of `npm test -- --long`. */
+/** Runs "Operate the StatefulSet" of the deployment guide against a real control plane. Part of `npm test -- --all --long`. */
 import { cleanUp, requireKubernetes, waitFor } from '@synod/testing/internal/processes';
 import { issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** Compares the failed requests in a rolling restart with those behind nginx. Runs with `npm test -- --long`. */
+/** Compares the failed requests in a rolling restart with those behind nginx. Runs with `npm test -- --all --long`. */
 import { writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {

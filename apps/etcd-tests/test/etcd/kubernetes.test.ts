@@ -1,4 +1,4 @@
-/** A Kubernetes control plane runs on `synod etcd` while members are killed. Part of `npm test -- --long`. */
+/** A Kubernetes control plane runs on `synod etcd` while members are killed. Part of `npm test -- --all --long`. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cleanUp, eventually, requireKubernetes, waitFor } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished } from 'vitest';

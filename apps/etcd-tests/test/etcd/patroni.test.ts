@@ -1,4 +1,4 @@
-/** Patroni manages a PostgreSQL primary and its standby through `synod etcd`. Part of `npm test -- --long`. */
+/** Patroni manages a PostgreSQL primary and its standby through `synod etcd`. Part of `npm test -- --all --long`. */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
