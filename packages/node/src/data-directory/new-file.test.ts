@@ -1,4 +1,4 @@
-import { readdir } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { injectDiskFault } from '@synod/testing/disk-faults';
 import { cleanUp, needs, temporaryDirectory } from '@synod/testing/internal/processes';
@@ -26,4 +26,10 @@ it('a file gets its name only after its content is durable', async () => {
 
 it(...needs('POSIX', 'a file is reported as written only after its name is durable'), async () => {
   expect(await namesAfterFailedSync('isDirectory')).toEqual(['backup']);
+});
+
+it(...needs('POSIX', 'a file is for its owner only'), async () => {
+  const file = join(await temporaryDirectory('new-file'), 'backup');
+  await writeNewFile(file, [Uint8Array.of(1)]);
+  expect((await stat(file)).mode & 0o777).toBe(0o600);
 });
