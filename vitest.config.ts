@@ -152,7 +152,7 @@ export default defineConfig({
           ...inProcess,
           runner: propertyRunner,
           include: unitFolders.map((folder) => `${folder}/**/*.test.{ts,tsx}`),
-          exclude: [...excluded, ...wholePrograms, ...simulations, ...slow, ...countingTimers],
+          exclude: [...excluded, ...wholePrograms, ...smoke, ...simulations, ...slow, ...countingTimers],
         },
       },
       {
