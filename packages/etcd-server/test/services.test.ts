@@ -142,6 +142,29 @@ test('a lock passes to its waiters in order, except those that have left or lost
   expect(onLocked.mock.calls).toMatchObject([[{ key: btoa('name/4') }]]);
 });
 
+test('a canceled call for a lock keeps the key that a later call with the same lease uses', async () => {
+  const call = jsonClient(await started());
+  const versions = (...expected: string[]) =>
+    eventually(async () =>
+      expect((await call('kv/range', everything)).kvs).toMatchObject(
+        expected.map((version) => ({ version })),
+      ),
+    );
+  for (const ID of [1, 2, 3]) await call('lease/grant', { ID, TTL: 600 });
+  const first = await call('lock/lock', { name, lease: 1 });
+  const leaving = [2, 3].map((lease) => call.send('lock/lock', { name, lease }).on('error', () => {}));
+  await versions('1', '1', '1');
+  const repeated = call('lock/lock', { name, lease: 2 });
+  await versions('1', '2', '1');
+  // The deletion of the last key shows that the server has handled the cancellations.
+  for (const each of leaving) each.destroy();
+  await eventually(async () =>
+    expect(await call('kv/range', { key: btoa('name/3') })).not.toHaveProperty('kvs'),
+  );
+  await call('lock/unlock', first);
+  expect(await repeated).toMatchObject({ key: btoa('name/2') });
+});
+
 test('an observer sees each leader and value, and a former leader cannot proclaim', async () => {
   const call = jsonClient(await started());
   const { leader } = await call('election/campaign', { name, value: btoa('a') });

@@ -191,3 +191,16 @@ it('a node is not retired by the writes of a copy that was started while it ran,
   reconnect(restarted);
   await expectRefusal(restarted);
 });
+
+it('an older copy stops even if it has made as many writes as it lacks before a peer connects', async () => {
+  const { node, storage, transport, tick } = await openSolo({ isConnected: false });
+  await node.propose(add(1));
+  transport.handler.onPeerUp('n2');
+  const own = readIdentityMessage(transport.sent.at(-1)?.payload ?? new Uint8Array());
+  if (own.type !== 'introduction') expect.unreachable();
+  const seen = { processId: 77, writes: storage.writeCount };
+  transport.handler.onPayload('n2', writeIdentityMessage({ ...own, seen }));
+  await tick();
+  expect(storage.incarnations.marks?.get('lost')).toEqual(expect.stringContaining('older copy'));
+  await expect(node.failed).rejects.toMatchObject({ code: 'DATA_LOST' });
+});

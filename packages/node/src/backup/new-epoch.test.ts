@@ -1,0 +1,8 @@
+/** The epoch that a restore or a recovery starts. */
+import { expect, it } from 'vitest';
+import { epochsDiffer } from '../identity/epoch.js';
+import { nextEpoch } from './new-epoch.js';
+
+it.each([undefined, '1-9f2c41d07be3a658'])('two histories that continue epoch %s differ', (previous) => {
+  expect(epochsDiffer(nextEpoch(previous), nextEpoch(previous))).toBe(true);
+});
