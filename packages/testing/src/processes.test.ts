@@ -19,7 +19,8 @@ it(...needs('POSIX', 'collects the output of a process, and reports it if the pr
   expect(await shell.ended).toEqual({ code: 3, signal: null, stdout: 'text', stderr: 'problem\n' });
   await expect(shell.result()).rejects.toThrow(/exit code 3:\n.*problem/);
   await expect(shell.printed('ready')).rejects.toThrow('did not print ready');
-  await expect(new Subprocess(['no-such-program']).result()).rejects.toThrow('ENOENT');
+  // A search of the PATH would end with EACCES if the user may not read one of its directories.
+  await expect(new Subprocess(['./no-such-program']).result()).rejects.toThrow('ENOENT');
 });
 
 it(...needs('POSIX', 'cleanUp kills descendants and removes directories'), async () => {
