@@ -23,7 +23,10 @@ const simulations = [
   'packages/*/test/simulation/*.test.ts',
   'docs/test/*.slow.test.ts',
 ];
-const wholePrograms = ['{apps/*,docs}/test/**/*.test.ts', 'packages/*/test/**/*.{e2e,essential}{,.*}.test.ts'];
+const wholePrograms = [
+  '{apps/*,docs}/test/**/*.test.ts',
+  'packages/*/test/**/*.{e2e,essential}{,.*}.test.ts',
+];
 /** One short path through each product. */
 const smoke = ['{packages,apps}/*/test/smoke{,.e2e}.test.ts'];
 /** The tests of real processes that every change must pass, in addition to the smoke tests. */
