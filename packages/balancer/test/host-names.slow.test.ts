@@ -10,6 +10,7 @@ import type { Dispatcher } from 'undici';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';
 import { balance } from '../src/fetch/undici.js';
+import { answerOf, answersOf, fakeDns, lookupOf } from './fake-dns.js';
 import { undicis } from './undicis.js';
 
 const a = '127.0.0.2';
@@ -28,12 +29,6 @@ let nowMs: number;
 let hosts: Set<unknown>;
 const clock = { nowMs: () => nowMs };
 
-const answerOf = (addresses: readonly string[]) =>
-  addresses.map((address) => ({ address, family: address.includes(':') ? 6 : 4 }));
-const lookupOf = (addresses: () => readonly string[]) =>
-  ((_name: string, { all }: dns.LookupOptions, done: (...values: unknown[]) => void) =>
-    setImmediate(done, null, all ? answerOf(addresses()) : addresses()[0], 4)) as never;
-
 beforeEach(async () => {
   records = [a, b, c];
   unavailable = [];
@@ -42,14 +37,10 @@ beforeEach(async () => {
   port = await reservePorts(2);
   url = `http://api.test:${port}`;
   lookUp = () => new Promise((resolve) => setImmediate(resolve, answerOf(records)));
-  const { lookup } = dns;
-  const fake = lookupOf(() => records);
-  vi.spyOn(dns, 'lookup').mockImplementation((...values) =>
-    (values[0] === 'api.test' ? fake : lookup)(...values),
+  fakeDns(
+    () => records,
+    () => lookUp(),
   );
-  vi.spyOn(dns.promises, 'lookup').mockImplementation(() => lookUp() as never);
-  // On a busy machine, the time limit for a lookup could pass.
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   for (const address of [a, b, c, d]) {
     const server = http.createServer((request, response) => {
       hosts.add(request.headers.host);
@@ -65,8 +56,6 @@ beforeEach(async () => {
 afterEach(() => {
   for (const stop of stops.values()) stop();
   stops.clear();
-  vi.useRealTimers();
-  vi.restoreAllMocks();
   vi.unstubAllEnvs();
 });
 
@@ -115,12 +104,6 @@ async function listenAsProxy(): Promise<Set<unknown>> {
   });
   await listen(proxy, a, port + 1);
   return targets;
-}
-
-/** Sends a batch of requests, and returns the distinct answers. */
-async function answersOf(send: (path: string) => Promise<{ text(): Promise<string> }>): Promise<string[]> {
-  const answers = await Promise.all(Array.from({ length: 12 }, async () => (await send('/')).text()));
-  return [...new Set(answers)].sort();
 }
 
 describe(...needs('Linux', "Node's fetch"), () => {
