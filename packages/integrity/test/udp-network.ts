@@ -22,7 +22,8 @@ class Network {
   bind(address: string, ownPort = port): Socket {
     const key = `${address}:${ownPort}`;
     const socket: EventEmitter = Object.assign(new EventEmitter(), {
-      send: (datagram: Uint8Array, toPort: number, to: string) => {
+      send: (datagram: Uint8Array, toPort: number, to: string, done?: (error: null) => void) => {
+        done?.(null);
         if (this.sockets.get(key) !== socket || this.#random.chance(this.loss)) return;
         const arrive = () =>
           this.sockets.get(`${to}:${toPort}`)?.emit('message', datagram, { address, port: ownPort });
