@@ -9,7 +9,7 @@ export type RejectReason =
   | 'RATE_LIMITED'
   /** The connection was the oldest of `pendingHandshakesMax` unauthenticated connections when another one arrived. */
   | 'CROWDED_OUT'
-  /** The handshake took longer than `handshakeTimeoutMs`. */
+  /** The lookup, the connection and the handshake took longer than `handshakeTimeoutMs`. */
   | 'TIMED_OUT'
   /** The TLS handshake failed: no TLS, an old version, or no certificate signed by the cluster's authority. */
   | 'TLS_FAILED'
