@@ -16,8 +16,8 @@ describe('in virtual time', () => {
 
   /** Servers are named by their host. They answer 200, unless `checks` or `requests` says otherwise. */
   function setUp(servers: Parameters<typeof balancedFetch>[0], options: BalancedFetchOptions = {}) {
-    const checks: Record<string, number | 'hangs'> = {};
-    const requests: Record<string, number> = {};
+    const checks: Record<string, number | 'hangs' | Error> = {};
+    const requests: Record<string, number | Promise<number>> = {};
     const sent: { host: string; signal: AbortSignal | null | undefined }[] = [];
     const events: HealthEvent[] = [];
     const health = new EndpointHealth({
@@ -29,9 +29,10 @@ describe('in virtual time', () => {
       healthCheck: { path, random: new Random(1) },
       fetch: async (url, init) => {
         const { host, pathname } = new URL(String(url));
-        if (pathname === '/') return new Response(host, { status: requests[host] ?? 200 });
+        if (pathname === '/') return new Response(host, { status: (await requests[host]) ?? 200 });
         sent.push({ host, signal: init?.signal });
         const status = checks[host] ?? 200;
+        if (status instanceof Error) throw status;
         return status === 'hangs' ? new Promise(() => {}) : new Response(null, { status });
       },
       ...options,
@@ -170,6 +171,69 @@ describe('in virtual time', () => {
     expect(await used()).toBe('b');
     await pass(15_000);
     expect(reasons()[0]).toMatch(/^On trial/);
+  });
+
+  it('a repair ends an ejection from an outage of all servers, but not one from before a fault', async () => {
+    const { health, checks, requests, used } = setUp(['http://a', 'http://b']);
+    const eject = async () => {
+      requests.a = 503;
+      while (health.status()[0]?.state !== 'ejected') await used();
+      requests.a = 200;
+    };
+    const answerChecks = async (status: number) => {
+      Object.assign(checks, { a: status, b: status });
+      await pass(8000);
+    };
+    await answerChecks(500);
+    await eject();
+    await answerChecks(200);
+    expect(health.status()[0]?.state).toBe('trial');
+    expect(await used()).toBe('ab');
+
+    await eject();
+    await answerChecks(500);
+    await answerChecks(200);
+    expect(await used()).toBe('b');
+  });
+
+  it.each([
+    ['a mark', { a: 500 }, 10_000],
+    ['an outage of all servers', { a: 500, b: 500 }, 10_000],
+    ['a hang that is too short for a mark', { a: 'hangs' }, 2500],
+    ['a timeout of the option fetch', { a: new DOMException('', 'TimeoutError') }, 2500],
+    ['a timeout of undici', { a: new TypeError('', { cause: { code: 'UND_ERR_HEADERS_TIMEOUT' } }) }, 2500],
+  ])('a lost trial request is replaced by one new trial after %s', async (_, fault, ms) => {
+    const { client, health, checks, requests, events, used } = setUp(['http://a', 'http://b']);
+    const inFlightAfterRequests = async () => {
+      for (let count = 0; count < 100; count++) {
+        void client('/');
+        await pass(1);
+      }
+      return client.balancer.status()[0]?.inFlight;
+    };
+    const [lost, next] = [deferred<number>(), deferred<number>()];
+    requests.a = 503;
+    while (health.status()[0]?.state !== 'ejected') await used();
+    await pass(60_000);
+    requests.a = lost.promise;
+    expect(await inFlightAfterRequests()).toBe(1);
+
+    Object.assign(checks, fault);
+    await pass(ms);
+    Object.assign(checks, { a: 200, b: 200 });
+    await pass(7000);
+    requests.a = next.promise;
+    expect(await inFlightAfterRequests()).toBe(2);
+
+    lost.resolve(503);
+    expect(await inFlightAfterRequests()).toBe(1);
+    next.resolve(200);
+    await pass(1);
+    expect(health.status()[0]?.state).toBe('fit');
+    expect(events.map(({ type }) => type).filter((type) => type !== 'marked')).toEqual([
+      'ejected',
+      'returned',
+    ]);
   });
 
   describe('while all servers fail their checks', () => {

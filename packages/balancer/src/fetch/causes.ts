@@ -2,10 +2,12 @@
  * Describes errors for `status()`. The message of an error is never shown, because it can contain a URL or a header.
  */
 
+const timeoutCodes = /TIMEOUT$|^ETIMEDOUT$/;
+
 /** The first pattern that matches a code applies. */
 const descriptions: readonly (readonly [codes: RegExp, description: string])[] = [
   [/^ECONNREFUSED$/, 'connection refused'],
-  [/TIMEOUT$|^ETIMEDOUT$/, 'timeout'],
+  [timeoutCodes, 'timeout'],
   [/^(ENOTFOUND|EAI_AGAIN)$/, 'DNS lookup failed'],
   [/^(EHOSTDOWN|EHOSTUNREACH|ENETUNREACH)$/, 'host unreachable'],
   [/^(ECONNRESET|ECONNABORTED|EPIPE|UND_ERR_SOCKET)$/, 'connection broken'],
@@ -28,6 +30,11 @@ export function describeError(error: unknown): string {
 /** Returns whether the reason of an abort is a time limit, such as that of `AbortSignal.timeout`. */
 export function isTimeout(reason: unknown): boolean {
   return typeof reason === 'object' && reason !== null && 'name' in reason && reason.name === 'TimeoutError';
+}
+
+/** Returns whether an error is any timeout: that of a signal, of undici or of a socket. */
+export function hasTimedOut(error: unknown): boolean {
+  return isTimeout(error) || timeoutCodes.test(codeOf(error) ?? '');
 }
 
 /** Returns the status with which a proxy has refused a tunnel. Undici reports that as an abort, with only this message. */
