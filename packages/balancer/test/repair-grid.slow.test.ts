@@ -36,7 +36,6 @@ const grid: readonly (readonly [string, Situation, secondsMax: number])[] = [
   ['a restart of 2 s', { fault: refuses, seconds: 2 }, 3],
   ['a restart of 7 s', { fault: refuses, seconds: 7 }, 6],
   ['a restart of one of six', { fault: refuses, seconds: 2, servers: 6 }, 6],
-  ['a minute down', { fault: refuses, seconds: 60 }, 15],
   ['a hang of 7 s', { fault: hangs, seconds: 7 }, 18],
   ['status 500', { fault: answers500, seconds: 30 }, 5],
   ['status 500, with open streams', { fault: answers500, seconds: 30, streams: 2 }, 5],
@@ -50,28 +49,17 @@ const grid: readonly (readonly [string, Situation, secondsMax: number])[] = [
   ['all answered 500', { fault: answers500, seconds: 30, hitsAll: true }, 3],
 ];
 
-/**
- * The one cell that misses its bound. `PeakEwma` avoids a failing server by itself, so at a low rate the server is
- * ejected late, and its ejection of 32 s begins 13 s before the repair.
- */
-const misses: Readonly<Record<string, readonly object[]>> = {
-  'a minute down': [{ name: 'PeakEwma', rate: 10, value: 19 }],
-};
-
 it.each(grid)('a server gets its share again after %s', (name, situation, secondsMax) => {
-  const cells = measure(name, (strategy, rate) => {
-    const { servers = 3, seconds, hitsAll } = situation;
-    const picks = simulate(situation, strategy, rate, secondsMax + 10).slice(seconds);
-    const repaired = hitsAll ? [...Array(servers).keys()] : [0];
-    // The first second with half of an equal share, which the server then keeps on average.
-    const secondOf = (server: number) =>
-      picks.findIndex((now, at) =>
-        [now, picks.slice(at, at + 10).flat()].every((some) => shareOf(server, some) >= 0.5 / servers),
-      );
-    return Math.max(...repaired.map(secondOf).map((second) => (second < 0 ? picks.length : second)));
-  });
-  expect(cells.filter(({ value }) => value > secondsMax)).toEqual(misses[name] ?? []);
+  expect(lateReturns(name, situation, secondsMax)).toEqual([]);
 });
+
+// Ejections double, so the time depends on where the repair falls among them. Some lengths end just after a trial.
+it.each([17, 30, 33, 45, 60, 65, 90, 120])(
+  'a server that was down for %i s returns within as long again, plus 15 s',
+  (seconds) => {
+    expect(lateReturns(`${seconds} s down`, { fault: refuses, seconds }, seconds + 15)).toEqual([]);
+  },
+);
 
 it.each([
   ['hangs', hangs, 5],
@@ -90,6 +78,22 @@ it.each(['LeastRequest', 'PeakEwma'] as const)('%s sends little to a server that
     expect(shareOf(0, picks.flat())).toBeLessThan(0.05);
   }
 });
+
+/** Returns the strategies and rates with which a repaired server needs more than `secondsMax` to get its share again. */
+function lateReturns(title: string, situation: Situation, secondsMax: number) {
+  const cells = measure(title, (strategy, rate) => {
+    const { servers = 3, seconds, hitsAll } = situation;
+    const picks = simulate(situation, strategy, rate, secondsMax + 10).slice(seconds);
+    const repaired = hitsAll ? [...Array(servers).keys()] : [0];
+    // The first second with half of an equal share, which the server then keeps on average.
+    const secondOf = (server: number) =>
+      picks.findIndex((now, at) =>
+        [now, picks.slice(at, at + 10).flat()].every((some) => shareOf(server, some) >= 0.5 / servers),
+      );
+    return Math.max(...repaired.map(secondOf).map((second) => (second < 0 ? picks.length : second)));
+  });
+  return cells.filter(({ value }) => value > secondsMax);
+}
 
 function measure(
   title: string,
