@@ -1,6 +1,6 @@
 /**
  * Tests the defaults on a grid of situations and loads, in virtual time. `SYNOD_BALANCER_TABLES=1` prints the figures,
- * which the README quotes.
+ * which the guide quotes.
  */
 import { Random } from '@synod/core';
 import { Timetable } from '@synod/core/memory';
