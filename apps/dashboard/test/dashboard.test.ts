@@ -8,6 +8,7 @@ import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { accessibilityProblems } from './accessibility.js';
 import { launchBrowser } from './browser.js';
 import { FakeGateway } from './fake-gateway.js';
+import { losesFocus } from './page-actions.js';
 
 let browser: Browser;
 let gateway: FakeGateway;
@@ -278,6 +279,31 @@ describe('requests to the cluster', () => {
     expect(gateway.revision).toBe(revision);
     expect([...gateway.values.keys()].every((key) => key.startsWith('demo/'))).toBe(true);
   });
+
+  it('of steady traffic continue while all nodes open their storage', async () => {
+    const page = await open();
+    await page.getByLabel('steady traffic').check();
+    gateway.isStarting = true;
+    await page.getByText(/3 of 3 nodes up$/).waitFor();
+    gateway.isStarting = false;
+    await page.getByText('nodes up · commit index').waitFor();
+    expect(await page.getByLabel('steady traffic').isChecked()).toBe(true);
+  });
+
+  it.each(['Put', 'Get', 'Delete', 'Kill n2'])(
+    'leave the focus on "%s", which ignores presses until the answer',
+    async (name) => {
+      const page = await open();
+      let unanswered = 0;
+      await page.route(/v1\/(kv|faults)\//, () => void unanswered++);
+      const button = page.getByRole('button', { name, exact: true });
+      expect(await losesFocus(button)).toBe(false);
+      expect(await button.isDisabled()).toBe(true);
+      await page.keyboard.press('Enter');
+      await page.waitForResponse('**/v1/explain');
+      await expect.poll(() => unanswered).toBe(1);
+    },
+  );
 
   it('do not interpret values as HTML', async () => {
     const page = await open();

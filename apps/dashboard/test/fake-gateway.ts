@@ -50,6 +50,8 @@ export class FakeGateway {
   diagnosis: { readonly findings?: readonly object[]; readonly [field: string]: unknown } = {};
   /** Whether the nodes are embedded in an application, and so serve no keys. */
   isEmbedded = false;
+  /** Whether the nodes are opening their storage, and so describe neither engine nor store. */
+  isStarting = false;
   /** The workers of the demo, if there are any. */
   workers: object | undefined;
   revision = 1;
@@ -202,7 +204,11 @@ function explanationOf(role: string, leader: string): string {
   return role === 'leader' ? 'is leader of 3 voters; every entry is committed' : `follows ${leader}`;
 }
 
-function nodeDocument(node: FakeNode, at: number, { nodes: all, isEmbedded }: FakeGateway): unknown {
+function nodeDocument(
+  node: FakeNode,
+  at: number,
+  { nodes: all, isEmbedded, isStarting }: FakeGateway,
+): unknown {
   const others = all.filter((other) => other !== node);
   const peers = others.map(({ id, lastIndex, isUp }) => {
     return {
@@ -247,9 +253,7 @@ function nodeDocument(node: FakeNode, at: number, { nodes: all, isEmbedded }: Fa
       cluster: 'demo',
       pid: 4711 + at,
       uptimeMs: 1000,
-      state: 'running',
-      engine,
-      keyValue: {},
+      ...(isStarting ? { state: 'starting' } : { state: 'running', engine, keyValue: {} }),
       program: isEmbedded ? 'library' : 'node',
     },
   };

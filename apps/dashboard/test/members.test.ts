@@ -58,10 +58,19 @@ describe('the members dialog', () => {
     await row('absent', 'learner').waitFor();
   });
 
+  it('leaves the focus on a button that stays', async () => {
+    await page.getByLabel('Node id').fill('other');
+    await page.getByLabel('Address for peers').fill('invalid');
+    await press('Add learner');
+    await page.getByText(/INVALID_ARGUMENT: .*invalid/).waitFor();
+    expect(await focused()).toBe('Add learner');
+  });
+
   it('shows what a promotion waits for, and stops waiting', async () => {
     await page.setExtraHTTPHeaders({ 'synod-timeout-ms': '4000' });
     await press('Promote absent');
     await page.getByText('Waiting: not connected yet: absent').waitFor();
+    expect(await focused()).toBe('Promote');
     await press('Stop waiting');
     await page.getByText('Stopped. The voters have not changed.').waitFor();
     await page.setExtraHTTPHeaders({});

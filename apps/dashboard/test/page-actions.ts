@@ -1,5 +1,16 @@
-// Injects faults through the controls of the page.
-import type { Page } from 'playwright-core';
+// Uses the controls of the page.
+import type { Locator, Page } from 'playwright-core';
+
+/** Presses a button with the keyboard. Returns whether it is still on the page afterwards, but without the focus. */
+export async function losesFocus(button: Locator): Promise<boolean> {
+  const element = await button.evaluateHandle((each) => each);
+  await element.press('Enter');
+  return element.evaluate(async (pressed) => {
+    // The browser takes the focus from a disabled button only when it draws the page.
+    for (let frame = 0; frame < 2; frame++) await new Promise(requestAnimationFrame);
+    return pressed.isConnected && document.activeElement !== pressed;
+  });
+}
 
 /** Drags a node of the network map to the partitioned side. */
 export async function dragToSide(page: Page, id: string): Promise<void> {

@@ -7,6 +7,7 @@ import type { Locator, Page } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { partTitles } from '../src/playground/parts.js';
 import { accessibilityProblems, expectAccessible } from './accessibility.js';
+import { losesFocus } from './page-actions.js';
 import { sharePage } from './shared-page.js';
 
 const site = fileURLToPath(new URL('../../../docs/.vitepress/dist', import.meta.url));
@@ -70,6 +71,15 @@ it('opens on a running election with all nodes in view, unless motion is reduced
   expect(await play.count()).toBe(1);
   await open('#playground');
   expect(await play.count()).toBe(1);
+});
+
+it('leaves the focus on a pressed button that is disabled or moved', async () => {
+  await open('#playground');
+  await press('crash n1');
+  expect(await losesFocus(page.getByRole('button', { name: 'Undo' }))).toBe(false);
+  const steps = region('Steps').getByRole('button');
+  for (const row of [0, 1, 2, 3, -1, -2, -3])
+    expect(await losesFocus(steps.nth(row)), `row ${row}`).toBe(false);
 });
 
 it('compares Raft and Multi-Paxos under a script, and under the faults that the user adds', async () => {

@@ -7,7 +7,7 @@ import { PageHeader } from '../components/page-header.js';
 import { EventTimeline } from '../events/event-timeline.js';
 import { formatCount, formatTerm } from '../formatting.js';
 import { followEvents, pollCluster } from '../gateway/cluster-feed.js';
-import { commitIndexOf, engineOf, hasKeys, needsLogin } from '../gateway/cluster-view.js';
+import { commitIndexOf, engineOf, needsLogin } from '../gateway/cluster-view.js';
 import type { ClusterDocument } from '../gateway/documents.js';
 import { BalancerPanel } from './balancer-panel.js';
 import { ChartsPanel } from './charts-panel.js';
@@ -71,11 +71,12 @@ function Panels({ state, cluster }: PanelsProperties) {
   const control = useFaultControl(cluster);
   const isLost = linkOf(state) === 'lost';
   const isOutdated = isLost || cluster.leader === undefined || diagnosis?.verdict === 'unavailable';
+  const hasKeys = state.store === 'served';
   const local = cluster.nodes.filter(({ process }) => process !== undefined);
   return (
     <main class="panels">
       <VerdictBanner diagnosis={diagnosis} isLost={isLost} />
-      {hasKeys(cluster) && <ClientsPanel />}
+      {hasKeys && <ClientsPanel />}
       {needsLogin(cluster) && <LoginForm />}
       <Nodes state={state} cluster={cluster} control={control} />
       {cluster.workers && (
@@ -86,8 +87,8 @@ function Panels({ state, cluster }: PanelsProperties) {
       <ChartsPanel samples={samples} nodes={cluster.nodes.map(({ id }) => id)} />
       <EventTimeline items={state.timeline} isStreamed={state.streaming} />
       <BalancerPanel cluster={cluster} samples={samples} />
-      {hasKeys(cluster) && <TryBox verdict={diagnosis?.verdict} />}
-      {hasKeys(cluster) && <LogTailPanel cluster={cluster} />}
+      {hasKeys && <TryBox verdict={diagnosis?.verdict} />}
+      {hasKeys && <LogTailPanel cluster={cluster} />}
     </main>
   );
 }
@@ -99,12 +100,12 @@ function Nodes({ state, cluster, control }: PanelsProperties & { readonly contro
       <div class="section-line">
         <h2 id="nodes-title">Nodes</h2>
         <MembersButton cluster={cluster} />
-        {hasKeys(cluster) && (
+        {state.store === 'served' && (
           <DialogButton label="Keys…" title="Key browser">
             <KeyBrowser />
           </DialogButton>
         )}
-        {cluster.nodes.some(({ status }) => status?.keyValue) && (
+        {state.store !== 'none' && (
           <DialogButton label="Jobs…" title="Jobs and locks">
             <Jobs />
           </DialogButton>

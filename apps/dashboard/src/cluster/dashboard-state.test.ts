@@ -33,6 +33,18 @@ const healthy = cluster('n1', 4);
 const leaderless = cluster(undefined, 4, 'n1');
 const reelected = cluster('n2', 5, 'n1');
 
+it.each([
+  ['served', { program: 'node', keyValue: {} }],
+  ['embedded', { program: 'library', keyValue: {} }],
+  ['none', { program: 'library' }],
+])('the kind of store stays "%s" while no node has opened its storage', (store, fields) => {
+  const allWith = (status?: object) =>
+    polled({ ...healthy, nodes: healthy.nodes.map((node) => ({ status, ...node })) });
+  const running = allWith({ engine: {}, ...fields });
+  expect(stateAfter(running, allWith({ program: fields.program, state: 'starting' })).store).toBe(store);
+  expect(stateAfter(running, allWith(undefined)).store).toBe(store);
+});
+
 describe('state of the connection', () => {
   it('is connecting, polling, live with an event stream, or lost', () => {
     expect(linkOf(initialState)).toBe('connecting');

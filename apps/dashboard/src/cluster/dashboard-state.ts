@@ -6,7 +6,7 @@
 import { describeEvent } from '../events/describe-event.js';
 import { type TimelineItem, withEvent } from '../events/timeline.js';
 import { formatTerm } from '../formatting.js';
-import { engineOf } from '../gateway/cluster-view.js';
+import { engineOf, type StoreKind, storeOf } from '../gateway/cluster-view.js';
 import type {
   ClusterDocument,
   EventDocument,
@@ -28,6 +28,8 @@ export type Link =
 /** State of the page. */
 export interface DashboardState {
   readonly cluster: ClusterDocument | undefined;
+  /** The last known kind of store, so that its panels keep their state while all nodes restart. */
+  readonly store: StoreKind;
   /** Reason why the gateway does not respond; `undefined` while it responds. */
   readonly problem: string | undefined;
   /** Whether the event stream is open. */
@@ -59,6 +61,7 @@ export type DashboardAction =
 /** State before the first response. */
 export const initialState: DashboardState = {
   cluster: undefined,
+  store: 'none',
   problem: undefined,
   streaming: false,
   timeline: [],
@@ -97,6 +100,7 @@ function readCluster(state: DashboardState, { view, diagnosis, samples }: Poll):
   return {
     ...state,
     cluster: view,
+    store: storeOf(view) ?? state.store,
     problem: undefined,
     diagnosis,
     samples: [...state.samples, ...samples].slice(-samplesMax),

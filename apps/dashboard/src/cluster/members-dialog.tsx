@@ -1,10 +1,11 @@
 /** Dialog that lists the members. It can add, promote, replace and remove members, and transfer the leadership. */
 
-import { useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { Button } from '../components/button.js';
 import { type Columns, DialogButton, ModalDialog, Table } from '../components/containers.js';
 import { Refusal, Select, TextField } from '../components/fields.js';
 import { formatAmount } from '../formatting.js';
-import { hasKeys } from '../gateway/cluster-view.js';
+import { storeOf } from '../gateway/cluster-view.js';
 import type { ClusterDocument, MemberDocument, MembersDocument } from '../gateway/documents.js';
 import { send } from '../gateway/gateway-requests.js';
 import { usePolled } from '../gateway/polling.js';
@@ -59,12 +60,15 @@ function Members({
 }: MembersProperties & Pick<Unconfirmed, 'view'>) {
   const [unconfirmed, setUnconfirmed] = useState<Unconfirmed>();
   const status = useRef<HTMLParagraphElement>(null);
+  const isBusy = progress?.state === 'sent' || progress?.state === 'waiting';
+
+  // If a change has removed the pressed button, the status line gets the focus.
+  useLayoutEffect(() => {
+    if (progress !== undefined && document.activeElement === document.body) status.current?.focus();
+  }, [progress, view.index, view.leader]);
 
   function start(request: MemberChange, index = view.index): void {
     void change(request, index);
-    // Move the focus to the status line, because the pressed button will be disabled or removed. This is deferred so
-    // that a confirmation dialog can close first.
-    setTimeout(() => status.current?.focus());
   }
 
   function choose(type: Action, id: string): void {
@@ -74,11 +78,15 @@ function Members({
 
   return (
     <>
-      <fieldset class="members" disabled={progress?.state === 'sent' || progress?.state === 'waiting'}>
-        <Table rows={view.members} columns={columnsOf(view, cluster, choose)} keyOf={({ id }) => id} />
-        {hasKeys(cluster) && <JoinHint />}
-        <AddForm members={view.members} onAdd={start} />
-      </fieldset>
+      <div class="members">
+        <Table
+          rows={view.members}
+          columns={columnsOf(view, cluster, isBusy, choose)}
+          keyOf={({ id }) => id}
+        />
+        {storeOf(cluster) === 'served' && <JoinHint />}
+        <AddForm members={view.members} isBusy={isBusy} onAdd={start} />
+      </div>
       <p ref={status} role="status" tabIndex={-1} class={progress?.state === 'failed' ? 'refusal' : ''}>
         {progress?.text}{' '}
         {progress?.state === 'waiting' && (
@@ -103,6 +111,7 @@ function Members({
 function columnsOf(
   { leader }: MembersDocument,
   { nodes }: ClusterDocument,
+  isBusy: boolean,
   choose: (action: Action, id: string) => void,
 ): Columns<MemberDocument> {
   const roleOf = ({ id, role }: MemberDocument): Role => (id === leader ? 'leader' : role);
@@ -118,15 +127,15 @@ function columnsOf(
     'address for clients': ({ clientUrl }) => <code>{clientUrl ?? 'unknown'}</code>,
     actions: (member) =>
       actionsByRole[roleOf(member)].map((action) => (
-        <button
+        <Button
           key={action}
-          type="button"
           class={action === 'remove' ? 'is-kill' : ''}
           aria-label={`${labels[action]} ${member.id}`}
+          isDisabled={isBusy}
           onClick={() => choose(action, member.id)}
         >
           {labels[action]}
-        </button>
+        </Button>
       )),
   };
 }
@@ -145,10 +154,11 @@ function JoinHint() {
 
 interface AddFormProperties {
   readonly members: readonly MemberDocument[];
+  readonly isBusy: boolean;
   readonly onAdd: (change: MemberChange) => void;
 }
 
-function AddForm({ members, onAdd }: AddFormProperties) {
+function AddForm({ members, isBusy, onAdd }: AddFormProperties) {
   const [id, setId] = useState('');
   const [peerUrl, setPeerUrl] = useState('');
   // Refuse the id of an existing member, because the request would change that member's address.
@@ -170,7 +180,9 @@ function AddForm({ members, onAdd }: AddFormProperties) {
         placeholder="ws://HOST:PORT"
         state={[peerUrl, setPeerUrl]}
       />
-      <button type="submit">Add learner</button>
+      <Button type="submit" isDisabled={isBusy}>
+        Add learner
+      </Button>
     </form>
   );
 }

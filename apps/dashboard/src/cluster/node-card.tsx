@@ -4,6 +4,7 @@
  */
 
 import type { EngineStatus, PeerProgress } from '@synod/core';
+import { Button } from '../components/button.js';
 import { ScrollBox } from '../components/containers.js';
 import { displayedStateOf, RoleMark, stateLabels } from '../components/marks.js';
 import { formatBytes, formatCount, formatDuration, formatTerm } from '../formatting.js';
@@ -187,10 +188,9 @@ function PauseButton({ node, control }: Pick<NodeCardProperties, 'node' | 'contr
   const pause = control.active.find(({ id }) => id === `pause-${node.id}`);
   const pauseLabel = pause === undefined ? 'Pause' : 'Resume';
   return (
-    <button
-      type="button"
+    <Button
       class={pause === undefined ? '' : 'is-primary'}
-      disabled={node.process?.state === 'stopped'}
+      isDisabled={node.process?.state === 'stopped'}
       aria-label={`${pauseLabel} ${node.id}`}
       title="Stops or continues the process, like kill -STOP and kill -CONT."
       onClick={() =>
@@ -200,6 +200,6 @@ function PauseButton({ node, control }: Pick<NodeCardProperties, 'node' | 'contr
       }
     >
       {pauseLabel}
-    </button>
+    </Button>
   );
 }

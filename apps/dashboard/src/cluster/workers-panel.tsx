@@ -2,6 +2,7 @@
  * Panel with the workers of the demo: the registry, the leader, the schedule, the balancing strategy, and the parts,
  * requests and results of each worker.
  */
+import { Button } from '../components/button.js';
 import { Panel } from '../components/containers.js';
 import { Select } from '../components/fields.js';
 import { PackageName, RoleMark } from '../components/marks.js';
@@ -79,15 +80,14 @@ function Strategies({ document: { balancing, workers }, control }: WorkersProper
       <PackageName name="balancer" />
       <div class="toolbar">
         {strategies.map(([strategy, label]) => (
-          <button
+          <Button
             key={strategy}
-            type="button"
             aria-pressed={strategy === balancing.strategy}
-            disabled={!control.isEnabled}
+            isDisabled={!control.isEnabled}
             onClick={() => void control.balance({ strategy })}
           >
             {label}
-          </button>
+          </Button>
         ))}
       </div>
       {isDrained ? (

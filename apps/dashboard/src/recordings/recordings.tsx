@@ -2,6 +2,7 @@
 
 import { describeThrown } from '@synod/core/toolkit';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { Button } from '../components/button.js';
 import { formatCount } from '../formatting.js';
 import type { Step } from '../viewer/trace.js';
 import { Viewer } from '../viewer/viewer.js';
@@ -144,12 +145,12 @@ function OpenRecording({ recording, openPart }: OpenProperties) {
       {(earlierUs !== undefined || hasLater) && (
         <div class="callout tone-unknown">
           <p>The whole recording was checked, but it is too long to show at once.</p>
-          <button type="button" disabled={earlierUs === undefined} onClick={() => openPart(earlierUs)}>
+          <Button isDisabled={earlierUs === undefined} onClick={() => openPart(earlierUs)}>
             Earlier part
-          </button>
-          <button type="button" disabled={!hasLater} onClick={() => openPart(undefined)}>
+          </Button>
+          <Button isDisabled={!hasLater} onClick={() => openPart(undefined)}>
             Latest part
-          </button>
+          </Button>
         </div>
       )}
       <Viewer trace={trace} step={step} go={go} playing={playing} />

@@ -1,5 +1,6 @@
 /** Buttons, keys and the slider that move through a trace. */
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { Button } from '../components/button.js';
 import { Select } from '../components/fields.js';
 import { formatCount, formatTimeOfDay } from '../formatting.js';
 import { type Mark, type Step, stepsAround, type Trace, type View } from './trace.js';
@@ -61,20 +62,19 @@ export function StepControls({
       <div class="toolbar">
         <PlayButton next={next} playing={playing} advance={advance} />
         {moves.map(({ label, keys, icon, target }) => (
-          <button
+          <Button
             key={label}
-            type="button"
             class="is-icon"
             aria-label={label}
             aria-keyshortcuts={keys}
             title={`${label} (${keys})`}
-            aria-disabled={target === undefined || target === step}
+            isDisabled={target === undefined || target === step}
             onClick={() => go(target)}
           >
             <svg viewBox="0 0 16 16" aria-hidden="true">
               <path d={icon} />
             </svg>
-          </button>
+          </Button>
         ))}
       </div>
       <div class="slider">

@@ -1,5 +1,6 @@
 /** Shows both engines side by side under the current script: the role of each node over time, and a few figures. */
 import { useMemo } from 'preact/hooks';
+import { Button } from '../../components/button.js';
 import { Figures } from '../../components/containers.js';
 import { formatCount } from '../../formatting.js';
 import { protocols } from '../../viewer/protocols.js';
@@ -77,9 +78,9 @@ function EngineColumn({ scene, go, change, run }: ComparisonProperties & { reado
     <section class={`engine ${isShown ? 'is-shown' : ''}`} aria-label={name}>
       <div class="panel-head">
         <h3>{name}</h3>
-        <button type="button" aria-disabled={isShown} onClick={() => isShown || show(nowUs)}>
+        <Button isDisabled={isShown} onClick={() => show(nowUs)}>
           {isShown ? 'Shown above' : `Step through ${name}`}
-        </button>
+        </Button>
       </div>
       <Lanes run={run} summary={summary} nowUs={nowUs} show={show} />
       <Figures

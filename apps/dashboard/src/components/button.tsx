@@ -1,0 +1,21 @@
+/** A button that can be disabled without losing the keyboard's focus. */
+import type { ComponentProps } from 'preact';
+
+type ButtonProperties = Omit<ComponentProps<'button'>, 'disabled' | 'role'> & {
+  readonly isDisabled: boolean;
+};
+
+/**
+ * A button that ignores presses, and submits no form, while it `isDisabled`. Use it instead of the attribute `disabled`,
+ * with which the browser takes the focus away.
+ */
+export function Button({ isDisabled, onClick, ...attributes }: ButtonProperties) {
+  return (
+    <button
+      type="button"
+      {...attributes}
+      aria-disabled={isDisabled}
+      onClick={(event) => (isDisabled ? event.preventDefault() : onClick?.(event))}
+    />
+  );
+}
