@@ -1,6 +1,6 @@
 // Checks the built site: every link within it has a target, headings included, typical searches find the right guide,
-// the name of a main export finds its page, and all files together stay small enough to host and to clone. VitePress itself
-// refuses links to missing pages, but not to missing headings.
+// the name of a main export finds its page, the usual names of an algorithm lead to it, and all files together stay small
+// enough to host and to clone. VitePress itself refuses links to missing pages, but not to missing headings.
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -45,6 +45,30 @@ const searches = {
   'feature flags': '/guide/feature-flags',
   'migrate from etcd': '/guide/etcd-command',
 };
+/**
+ * The basic algorithms of the six packages: an export, the page that explains it, and its usual names. The search must find
+ * that page by each name, and a row of the API's front page must have the first name and a link to the export.
+ */
+const algorithms = [
+  ['createRaftEngine', '/guide/raft-features', ['Raft', 'log replication']],
+  ['createMultiPaxosEngine', '/guide/raft-and-paxos', ['Multi-Paxos', 'multipaxos']],
+  ['SingleDecreePaxos', '/guide/single-decree-paxos', ['single-decree Paxos', 'basic Paxos', 'Paxos']],
+  ['checksum', '/guide/checksums', ['sum modulo a prime', 'checksum']],
+  ['crc32c', '/guide/checksums', ['CRC-32C', 'crc32', 'cyclic redundancy check']],
+  ['DeliverySender', '/guide/ack-retry', ['ack-retry', 'ARQ', 'retransmission', 'sliding window']],
+  ['DeliveryReceiver', '/guide/ack-retry', ['selective repeat', 'go-back-N', 'stop-and-wait']],
+  ['RoundRobin', '/guide/balancing', ['round robin']],
+  ['SmoothWeightedRoundRobin', '/guide/balancing', ['weighted round robin', 'WRR']],
+  ['LeastRequest', '/guide/balancing', ['least request', 'least connections', 'least loaded']],
+  ['PeakEwma', '/guide/balancing', ['peak EWMA', 'power of two choices', 'P2C']],
+  ['RingHash', '/guide/balancing', ['consistent hashing', 'ring hash']],
+  ['Maglev', '/guide/balancing', ['Maglev']],
+  ['EndpointHealth', '/guide/balancer-manual', ['outlier detection', 'circuit breaker', 'health check']],
+  ['PhiAccrualDetector', '/guide/balancing', ['phi accrual', 'failure detector']],
+  ['typedCalls', '/guide/transport', ['RPC', 'remote procedure call']],
+  ['ByteWriter', '/packages/core', ['binary codec']],
+  ['Random', '/packages/core', ['seeded random numbers']],
+];
 
 const files = readdirSync(site, { recursive: true, withFileTypes: true })
   .filter((entry) => entry.isFile())
@@ -53,7 +77,7 @@ const pages = new Map(
   files.filter((file) => file.endsWith('.html')).map((file) => [urlOf(file), readPage(file)]),
 );
 const problems = [...pages].flatMap(([url, { links }]) => links.flatMap((link) => brokenLink(url, link)));
-problems.push(...failedSearches());
+problems.push(...failedSearches(), ...unlistedAlgorithms());
 
 const bytes = files.reduce((sum, file) => sum + statSync(file).size, 0);
 const megabytes = (bytes / 1024 / 1024).toFixed(1);
@@ -100,10 +124,19 @@ function failedSearches() {
   const mainExports = readSearchEntries()
     .filter(({ isMain }) => isMain)
     .map(({ title, url }) => [title, `/api/${url}`]);
-  return [...Object.entries(searches), ...mainExports].flatMap(([query, page]) => {
+  const usualNames = algorithms.flatMap(([, page, names]) => names.map((name) => [name, page]));
+  return [...Object.entries(searches), ...usualNames, ...mainExports].flatMap(([query, page]) => {
     const hits = firstHits(query);
     if (hits.some((hit) => hit.split('#')[0] === page)) return [];
     return [`the search for "${query}" must find ${page}, but its first hits are ${hits.join(', ')}`];
+  });
+}
+
+function unlistedAlgorithms() {
+  const rows = readFileSync(path.join(site, 'api/index.html'), 'utf8').match(/<tr>.*?<\/tr>/gs) ?? [];
+  return algorithms.flatMap(([exported, , [name]]) => {
+    if (rows.some((row) => row.includes(name) && row.includes(`>${exported}</a>`))) return [];
+    return [`api-index.md must have a row with "${name}" and a link to ${exported}`];
   });
 }
 
