@@ -85,6 +85,28 @@ describe('a storage on the real disk', () => {
     await storage.close();
   });
 
+  it.each<[string, (storage: NodeStorage) => unknown]>([
+    ['syncing the end of the log', () => undefined],
+    ['writing the incarnation register', (storage) => storage.incarnations.mark?.('a', '').catch(() => {})],
+  ])('rejects `failed` without another save after an error in %s', async (step, act) => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const failsOnce = sharedFlag();
+    const restore = await injectDiskFault(
+      ({ name }, flag) => (name === 'datasync' && Atomics.exchange(flag, 0, 0) ? 'EIO' : undefined),
+      failsOnce,
+    );
+    onTestFinished(restore);
+    const storage = await openWalDirectory(directory);
+    await storage.save(writeOf([entryOf(1)]));
+    failsOnce[0] = 1;
+    await act(storage);
+    vi.advanceTimersByTime(1000);
+    const message = expect.stringContaining(step);
+    await expect(storage.failed).rejects.toMatchObject({ code: 'STORAGE_FAILED', message });
+    await storage.close();
+  });
+
   it('syncs once for a hundred simultaneous saves, and once for all saves that arrive during a sync', async () => {
     const isHeld = sharedFlag();
     onTestFinished(
