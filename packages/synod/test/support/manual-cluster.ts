@@ -2,6 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { EngineKind } from '@synod/core';
 import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
+import type { MonitoringOptions } from '@synod/etcd-server/http';
 import { memoryPlatform } from '@synod/node';
 import { onTestFinished } from 'vitest';
 import type { Machine } from '../../src/index.js';
@@ -18,12 +19,17 @@ export function manualCluster(engine: EngineKind, founders: readonly string[]) {
     clock,
     /** State of all disks. */
     space,
-    async start<State, Commands>(id: string, machine: Machine<State, Commands>) {
+    async start<State, Commands>(
+      id: string,
+      machine: Machine<State, Commands>,
+      monitoring?: MonitoringOptions,
+    ) {
       const storage =
         storages.get(id)?.reopen() ?? new MemoryNodeStorage(`${storages.size + 1}`.padStart(32, '0'));
       storages.set(id, Object.assign(storage, { space }));
       const node = new MachineNode({
         machine,
+        monitoring,
         timeOfDay: () => 1e12 + clock.now(),
         node: { id, founders, engine, platform: { ...memoryPlatform(id, network, storage), clock } },
       });
