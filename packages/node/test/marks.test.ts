@@ -115,7 +115,7 @@ describe.each(engineNames)('with %s', (engine) => {
     await expect(restart(follower)).rejects.toMatchObject(lost);
   });
 
-  it.each(['kept running', 'crashed'])(
+  it.each(['kept running', 'crashed', 'crashed with it'])(
     'an older copy never answers peers that have %s under a new leader',
     async (how) => {
       const { nodes, member, restart, pass, leader, write, follower, other } = await startCluster(engine);
@@ -123,6 +123,8 @@ describe.each(engineNames)('with %s', (engine) => {
       const incarnation = incarnationOf(member(follower));
       await write();
       await pass(1.5);
+      // Peers also save the counts when a connection ends, unless they have crashed by then.
+      if (how === 'crashed with it') for (const each of ids) nodes.storages.get(each)?.fail('crash');
       await member(follower).node.stop();
       if (how === 'kept running') await nodes.ended(leader().node.transferLeadership(other));
       else {

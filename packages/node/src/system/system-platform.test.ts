@@ -95,6 +95,11 @@ it('checks the proof, the challenge and the size of a request to join by itself'
   expect(replay.answer).toEqual({ nonce: expect.any(String) });
   const tooLarge = await post({ padding: 'x'.repeat(16 * 1024) }, '').catch(() => ({ answer: {} }));
   expect(tooLarge.answer).not.toHaveProperty('nonce');
+
+  const now = performance.now.bind(performance);
+  vi.spyOn(performance, 'now').mockImplementation(() => now() + 20_000);
+  const expired = await post(challenge, token);
+  expect(expired.answer).toEqual({ nonce: expect.any(String) });
 });
 
 describe('with certificates', () => {
