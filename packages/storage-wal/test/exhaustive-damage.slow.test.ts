@@ -1,5 +1,5 @@
 /**
- * Truncates a small log at every length and flips every bit, after a crash and after a clean close. The storage must
+ * Truncates a small log at every length and flips one bit of each byte, after a crash. The storage must
  * find a prefix of the entries that includes all acknowledged ones, or report the damage. `SYNOD_WAL_ENTRIES` makes the
  * log longer.
  */
@@ -69,7 +69,7 @@ describe.each([
   ['without preallocation', { preallocateBytes: 0, sectorBytes: 512 }],
   ['with preallocation', { preallocateBytes: 6000, sectorBytes: 512 }],
 ] as const)('after a crash, %s', (_, settings) => {
-  it('every flipped bit is detected, including the last batch, and no wrong entry is ever returned', async () => {
+  it('a flipped bit in any byte is detected, including the last batch, and no wrong entry is ever returned', async () => {
     const { disk, ends } = await writtenLog(settings);
     forgetLogEnd(disk);
     const whole = disk.bytesOf(segment);
