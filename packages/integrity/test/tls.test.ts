@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { finished, pipeline } from 'node:stream/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import type { StreamOptions } from '../src/stream/index.js';
@@ -70,6 +71,8 @@ describe.each([
     await Promise.all([once(server.resume(), 'end'), once(client, 'finish')]);
     server.end('answer');
     await Promise.all([once(link.client, 'disconnect'), once(link.server, 'disconnect')]);
+    await sleep(20);
+    expect(link.client.destroyed).toBe(false);
     expect(await text(client)).toBe('answer');
     expect(await errorsAtClose).toEqual([]);
   });

@@ -72,10 +72,12 @@ it('fails its streams with its socket, and the next server tells their clients',
   const { network, socket, server, connect } = start(echo);
   const client = connect('client');
   await wait(500);
+  const [accepted] = server.streams;
   const sides = [...server.streams, client].map((stream) => finished(stream));
   socket.close();
   udpServer(network.bind('server'), echo);
   expect(await after(2000, ...sides, server.close())).toEqual(['CLOSED', 'PEER_CLOSED', undefined]);
+  expect(accepted?.errored).toMatchObject({ effect: 'unknown' });
 });
 
 it('closes after its streams, and leaves new clients to the next server', async () => {
@@ -92,12 +94,35 @@ it('closes after its streams, and leaves new clients to the next server', async 
   expect(await after(1000, late)).toEqual(['late']);
 });
 
-it('destroys only the stream whose listener throws, and warns', async () => {
+it('completes no handshake while it closes', async () => {
+  const { server, connect, ask } = start(echo);
+  connect('early');
+  const answer = decodeHeartbeat(Buffer.concat(await ask('late', heartbeat('connecting', 1, 0))));
+  void server.close();
+  await ask('late', heartbeat('open', 1, answer?.from ?? 0));
+  expect(server.streams.size).toBe(1);
+});
+
+it.each(['open', 'closing'] as const)(
+  'forgets a silent client, and tells it so if it returns as %s',
+  async (phase) => {
+    const { ask } = start(echo, { deadAfterMs: 3000 });
+    const { from = 0 } =
+      decodeHeartbeat(Buffer.concat(await ask('client', heartbeat('connecting', 1, 0)))) ?? {};
+    await ask('client', heartbeat('open', 1, from));
+    await wait(4000);
+    const answers = await ask('client', heartbeat(phase, 1, from));
+    expect(answers.map(decodeHeartbeat)).toMatchObject([{ phase: 'closed', from, to: 1 }]);
+  },
+);
+
+it.each(['throws', 'rejects'])('destroys only the stream whose listener %s, and warns', async (how) => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   onTestFinished(() => warn.mockRestore());
   const { connect } = start((stream) => {
-    if (stream.remoteAddress === 'a') throw new Error('a bug');
-    echo(stream);
+    if (stream.remoteAddress !== 'a') return echo(stream);
+    if (how === 'throws') throw new Error('a bug');
+    return Promise.reject(new Error('a bug'));
   });
   const answers = ['a', 'b'].map((address) => text(connect(address).end('hello')));
   expect(await after(1000, ...answers)).toEqual(['PEER_CLOSED', 'hello']);

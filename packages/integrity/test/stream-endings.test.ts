@@ -1,0 +1,171 @@
+/** How streams end, and what they then report, in virtual time. */
+import { once } from 'node:events';
+import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { finished } from 'node:stream/promises';
+import { describe, expect, it, vi } from 'vitest';
+import { readForSender, segmentBytes } from '../src/ack-retry/segment-codec.js';
+import type { SegmentToSender } from '../src/ack-retry/segments.js';
+import { decodeHeartbeat } from '../src/stream/heartbeat.js';
+import { DeliveryStream } from '../src/stream/index.js';
+import { after, Link, useVirtualTime, wait } from './stream-link.js';
+
+useVirtualTime();
+
+/** Resolves with the code and the effect of a stream's error. */
+const failureOf = (stream: DeliveryStream) =>
+  finished(stream).catch(({ code, effect }) => `${code} ${effect}`);
+
+async function connected(): Promise<Link> {
+  const link = new Link();
+  await wait(500);
+  return link;
+}
+
+describe('the effect of a failure', () => {
+  it('is none if no peer has accepted the stream', async () => {
+    const link = new Link();
+    link.carry = () => [];
+    expect(await after(32_000, failureOf(link.client.end('order')))).toEqual(['PEER_DEAD none']);
+  });
+
+  it('is unknown only for a side that has sent a byte, even without an acknowledgement', async () => {
+    const link = await connected();
+    link.carry = () => [];
+    link.client.write('x');
+    const failures = [link.client, link.server].map(failureOf);
+    expect(await after(32_000, ...failures)).toEqual(['PEER_DEAD unknown', 'PEER_DEAD none']);
+  });
+
+  it.each([
+    ['write', 2 ** 21],
+    ['end', 1],
+  ] as const)(
+    'is unknown for a pending %s at destroy(), which needs no error listener',
+    async (method, bytes) => {
+      const link = await connected();
+      link.carry = () => [];
+      const done = vi.fn();
+      link.client[method](Buffer.alloc(bytes), done);
+      await wait(100);
+      link.client.destroy();
+      await wait(2000);
+      expect(done).toHaveBeenCalledExactlyOnceWith(expect.any(Error));
+      expect(link.client.errored).toMatchObject({ code: 'CLOSED', effect: 'unknown' });
+    },
+  );
+});
+
+describe('a client whose server closes', () => {
+  it.each([
+    ['fails if it waits for an answer', true, '', 'PEER_CLOSED'],
+    ['fails if it has half an answer, although it does not read yet', false, 'half', 'PEER_CLOSED'],
+    ['has succeeded if it only writes', false, '', undefined],
+  ])('%s', async (_, reads, answer, code) => {
+    const { client, server } = new Link();
+    client.on('error', () => {}).end('request');
+    if (reads) client.resume();
+    server.write(answer);
+    await wait(500);
+    server.destroy();
+    await wait(500);
+    expect([client.closed, Object(client.errored).code]).toEqual([true, code]);
+  });
+
+  it('fails if it has a whole answer, but a part of its request was lost', async () => {
+    const link = await connected();
+    link.carry = (datagram) => (datagram.length < 500 ? [datagram] : []);
+    link.client.resume().end(Buffer.alloc(1000));
+    link.server.end('answer', () => link.server.destroy());
+    expect(await after(1000, failureOf(link.client))).toEqual(['PEER_CLOSED unknown']);
+  });
+
+  it('fails if it has not ended, and there was no answer', async () => {
+    const { client, server } = await connected();
+    client.resume().write('the first half');
+    server.end(() => server.destroy());
+    expect(await after(1000, failureOf(client))).toEqual(['PEER_CLOSED unknown']);
+  });
+});
+
+it('a stream waits for a source that is piped in, although its peer has ended', async () => {
+  const { client, server } = new Link();
+  const source = new PassThrough();
+  source.pipe(server).resume();
+  const answer = text(client.end('question'));
+  await wait(5000);
+  source.end('answer');
+  expect(await after(1000, answer)).toEqual(['answer']);
+});
+
+it('a transfer ends without a further heartbeat', async () => {
+  const link = await connected();
+  link.carry = (datagram) => (decodeHeartbeat(datagram) ? [] : [datagram]);
+  const written = finished(link.client.end('file'), { readable: false });
+  expect(await after(200, written, text(link.server))).toEqual([undefined, 'file']);
+});
+
+it('a write after the end closes both sides', async () => {
+  const { client, server } = await connected();
+  const sides = [finished(client), finished(server)];
+  client.end('file').write('more');
+  expect(await after(2000, ...sides)).toEqual(['ERR_STREAM_WRITE_AFTER_END', 'PEER_CLOSED']);
+  expect(client.closed).toBe(true);
+});
+
+it('a stream fails with the error that `send` throws', async () => {
+  const link = await connected();
+  link.carry = (_, to) => {
+    if (to === 'server') throw Object.assign(new Error('the link is down'), { code: 'ENETDOWN' });
+    return [];
+  };
+  expect(await after(2000, once(link.client.end('file'), 'close'))).toEqual(['ENETDOWN']);
+});
+
+it('a stream fails if its peer resets the session', async () => {
+  const link = new Link();
+  const carry = vi.spyOn(link, 'carry');
+  await wait(500);
+  const onSegment = (answer: SegmentToSender) =>
+    link.client.receive(segmentBytes({ ...answer, type: 'reset', reason: 'unknownSession', known: 0 }));
+  for (const [datagram] of carry.mock.calls.splice(0))
+    readForSender(datagram, { blockBytesMax: 1200 }, { onSegment, onDamaged() {}, onInvalid() {} });
+  expect(await after(1000, failureOf(link.client))).toEqual(['PEER_FAULTY none']);
+});
+
+it('a destroyed stream closes soon and takes no more data, although its peer keeps sending', async () => {
+  const link = await connected();
+  link.carry = (datagram, to) => (to === 'client' ? [datagram] : []);
+  link.client.destroy();
+  link.server.write('late');
+  await wait(1200);
+  expect([link.client.closed, link.client.status().receiver.delivered]).toEqual([true, 0]);
+});
+
+it('`disconnect` is emitted once, and nothing is sent after it', async () => {
+  const link = new Link();
+  const onDisconnect = vi.fn();
+  const carry = vi.spyOn(link, 'carry');
+  link.client.on('disconnect', onDisconnect).end('question');
+  link.server.resume().end('answer');
+  await wait(1000);
+  for (const [datagram] of carry.mock.calls.splice(0)) link.client.receive(datagram);
+  expect(await after(5000, text(link.client))).toEqual(['answer']);
+  expect([onDisconnect.mock.calls.length, carry.mock.calls.length]).toEqual([1, 0]);
+});
+
+it('a stream whose link returns its own datagrams finds no peer', async () => {
+  const stream: DeliveryStream = new DeliveryStream({ send: (datagram) => stream.receive(datagram) });
+  expect(await after(32_000, failureOf(stream.end('file')))).toEqual(['PEER_DEAD none']);
+});
+
+it('a stream has no timer while it listens, or once it is disconnected', async () => {
+  const link = new Link();
+  link.client.destroy();
+  await wait(100);
+  expect(vi.getTimerCount()).toBe(0);
+  link.client = link.streamTo('server').end('question');
+  link.server.resume().end('an answer that is not read');
+  await wait(500);
+  expect(vi.getTimerCount()).toBe(0);
+});
