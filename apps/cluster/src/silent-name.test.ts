@@ -46,7 +46,11 @@ const attempts: Record<string, (isSecure: boolean) => Promise<void>> = {
   async 'the client of the REST interface'(isSecure) {
     const client = new NodeClient(`${isSecure ? 'https' : 'http'}://${host}:1`);
     onTestFinished(() => client.close());
-    await expect(client.send({ method: 'GET', target: '/', timeoutMs: 10 })).rejects.toThrow('no response');
+    await expect(client.send({ method: 'GET', target: '/', timeoutMs: 10 })).rejects.toMatchObject({
+      effect: 'none',
+      message: expect.stringContaining(`the lookup of the name ${host}`),
+      cause: { syscall: 'getaddrinfo' },
+    });
   },
 };
 
