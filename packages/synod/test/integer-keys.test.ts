@@ -32,6 +32,7 @@ it('a costly input is refused before its copy is complete, also if a schema has 
 it.each<[string, object]>([
   ['with several gaps', rows(1100, '{"1000":0,"2500":0}')],
   ['with keys that are not indexes', rows(3000, '{"4294967295":0,"1e9":0,"":0,"1000":0}')],
+  ['with a large key that a schema may drop', rows(3000, '{"1000":0,"99999":0}')],
   ['after a forbidden key', [JSON.parse('{"__proto__":0}'), rows(3000)]],
   ['after a cycle', [cyclic, new Map([[1, rows(3000)]])]],
   ['in an instance of a class', Object.assign(new (class Body {})(), { rows: rows(3000) })],

@@ -9,10 +9,10 @@ const gapSlotsMax = 1024;
 /** V8 keeps a longer array only if its size is in proportion to the number of keys. */
 const sparseSlotsMax = 5000;
 const slotBytes = 8;
-const indexMax = 2 ** 32 - 2;
 
 /**
- * Estimates the unused bytes in a copy of an object, without those in its values.
+ * Estimates the unused bytes in a copy of an object, without those in its values. The array counts even if a later key
+ * would turn it into a hash table, because a schema's copy may leave that key out.
  *
  * @param names - The result of `Object.keys`, which begins with the integer keys in ascending order.
  */
@@ -22,11 +22,12 @@ export function gapBytesOf(names: readonly string[]): number {
   for (const name of names) {
     const index = indexOf(name);
     if (index === undefined) break;
+    if (index >= slots) {
+      const grown = Math.floor(1.5 * (index + 1)) + 16;
+      if (index - slots >= gapSlotsMax || grown > sparseSlotsMax) break;
+      slots = grown;
+    }
     used++;
-    if (index < slots) continue;
-    if (index - slots >= gapSlotsMax) return 0;
-    slots = Math.floor(1.5 * (index + 1)) + 16;
-    if (slots > sparseSlotsMax) return 0;
   }
   return slotBytes * (slots - used);
 }
@@ -35,5 +36,5 @@ function indexOf(name: string): number | undefined {
   // Most names begin with a letter, and need no conversion.
   if (name.charCodeAt(0) > 0x39) return undefined;
   const index = Number(name) >>> 0;
-  return index <= indexMax && String(index) === name ? index : undefined;
+  return String(index) === name ? index : undefined;
 }
