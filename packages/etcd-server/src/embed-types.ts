@@ -60,7 +60,7 @@ export interface EmbeddedStore extends ApplicationNode {
    * this node leads, completes the requests in flight, and closes the node.
    *
    * @param options - Limits the waits for the holders, for other nodes and for a majority. The transfer and the closing of the
-   * files are not cut short, so the directory is free when the call resolves.
+   * files are not cut short, so the directory is free when the call resolves. A recording adds at most three seconds.
    * @throws SynodError `TIMED_OUT` if the disk hangs for 15 seconds after that wait.
    */
   close(options?: CloseOptions): Promise<void>;
