@@ -77,7 +77,8 @@ export async function expectUploads(count: number, killedCount: number): Promise
   const expected = new Map<string, unknown>();
   const senders: Promise<void>[] = [];
   for (let number = 0; number < count + killedCount; number++) {
-    const [address, ownPort] = [`host${Math.floor(number / 4)}`, 1 + (number % 4)];
+    const address = `host${Math.floor(number / 4)}`;
+    const ownPort = 1 + (number % 4);
     const key = `${address}:${ownPort}`;
     const client = connect(address, ownPort).on('error', () => {});
     const file = randomBytes(4000).toString('hex');
