@@ -1,4 +1,4 @@
-/** The link of calls, without a connection. */
+/** A fake connection for the unit tests of calls. */
 import { deferred } from '@synod/core/toolkit';
 import type { ExchangeItem, ExchangeLink } from '../src/calls/exchange-items.js';
 import type { PushResult } from '../src/connection/lane-queue.js';

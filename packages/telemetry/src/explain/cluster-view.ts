@@ -32,7 +32,7 @@ export interface ObservedNode {
   readonly reason?: string | undefined;
   /** Whether the request for it found nothing listening at the address. */
   readonly isPortClosed?: boolean | undefined;
-  /** Whether that request ended at the lookup of the name. */
+  /** Whether that request failed at the lookup of the name. */
   readonly isUnresolved?: boolean | undefined;
   /** For how long there has been none, if the observer keeps asking. */
   readonly missingMs?: number | undefined;
