@@ -205,3 +205,10 @@ it('a timeout is rounded up, and must fit a timer', () => {
   for (const wrong of [0, -1, Number.NaN, timerDelayMsMax + 0.5, '1'])
     expect(() => parseTimeout(wrong, 'timeoutMs')).toThrow(InvalidArgumentError);
 });
+
+it('refuses bytes whose buffer was transferred, but not empty ones', () => {
+  const bytes = new Uint8Array(1);
+  structuredClone(bytes, { transfer: [bytes.buffer] });
+  expect(() => parseBytes(bytes, 'data')).toThrow('data has a detached buffer');
+  expect(parseBytes(new Uint8Array(0), 'data')).toHaveLength(0);
+});

@@ -18,10 +18,13 @@ export function isBytes(value: unknown): value is Uint8Array {
  *
  * @param subject - Name of the value, for the message.
  * @returns The same value.
- * @throws {@link InvalidArgumentError} when it is anything else.
+ * @throws {@link InvalidArgumentError} when it is anything else, or its buffer is detached.
  */
 export function parseBytes(value: unknown, subject: string): Uint8Array {
-  if (isBytes(value)) return value;
+  if (isBytes(value)) {
+    if (value.length === 0) checkAttached(value, subject);
+    return value;
+  }
   const shown = describeValue(value);
   const remedy =
     typeof value === 'string'
@@ -30,6 +33,17 @@ export function parseBytes(value: unknown, subject: string): Uint8Array {
         ? '. Use new Uint8Array(buffer) to convert an ArrayBuffer'
         : '';
   throw new InvalidArgumentError(`${subject} is ${shown}: it must be a Uint8Array${remedy}`);
+}
+
+/** Transferred bytes look empty, but copying them throws. Node.js 20 lacks `ArrayBuffer.prototype.detached`. */
+function checkAttached(bytes: Uint8Array, subject: string): void {
+  try {
+    bytes.fill(0, 0, 0);
+  } catch {
+    throw new InvalidArgumentError(
+      `${subject} has a detached buffer: copy the bytes before you transfer them`,
+    );
+  }
 }
 
 /**

@@ -57,7 +57,7 @@ export function checkPeers(peers: Peers): void {
  */
 export function checkPayload(to: NodeId, payload: Uint8Array, lane: Lane, payloadBytesMax: number): void {
   if (typeof to !== 'string') parseNodeId(to, 'the peer');
-  if (!(payload instanceof Uint8Array)) parseBytes(payload, 'payload');
+  if (!(payload instanceof Uint8Array) || payload.length === 0) parseBytes(payload, 'payload');
   checkLane(lane);
   if (payload.length > payloadBytesMax)
     throw new SynodError({
