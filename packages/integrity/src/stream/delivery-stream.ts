@@ -35,7 +35,8 @@ export interface StreamOptions {
 export interface DeliveryStreamOptions extends StreamOptions {
   /**
    * Sends a datagram to the other side, which passes it to {@link DeliveryStream.receive}. The function may keep the
-   * bytes or drop them. If it throws, the stream fails with that error.
+   * bytes or drop them. If it throws, the stream fails with that error. Datagrams share a buffer, so pass
+   * `datagram.slice()` to `postMessage`.
    */
   readonly send: (datagram: Uint8Array) => void;
   /** Whether to wait silently and without a time limit for a peer. Set it on at most one side. Default `false`. */
@@ -311,9 +312,7 @@ export class DeliveryStream extends Duplex {
     if (this.#wantsData || connection.delivered.length >= joinedBlocks) {
       const received = Buffer.concat(connection.delivered.splice(0));
       const parts = this.#tls === 'open' ? splitOffTlsAlert(received) : [received];
-      for (const part of parts)
-        for (let start = 0; start < part.length; start += chunkBytesMax)
-          unread.push(part.subarray(start, start + chunkBytesMax));
+      for (const chunk of parts.flatMap(chunksOf)) unread.push(chunk);
     }
     for (let chunk = unread.at(0); chunk !== undefined && this.#wantsData; chunk = unread.at(0)) {
       if (this.#delayIfAlert(chunk)) break;
@@ -397,4 +396,12 @@ export class DeliveryStream extends Duplex {
     };
     this.#timer = setTimeout(wake, Math.max(1, Math.ceil(wakeAtMs - performance.now())));
   }
+}
+
+/** Splits bytes into chunks. They share no buffer, because transferring one to a worker would empty the others. */
+function chunksOf(bytes: Uint8Array): Uint8Array[] {
+  const chunks: Uint8Array[] = [];
+  for (let start = 0; start < bytes.length; start += chunkBytesMax)
+    chunks.push(bytes.subarray(start, start + chunkBytesMax));
+  return chunks.length === 1 ? chunks : chunks.map((chunk) => new Uint8Array(chunk));
 }
