@@ -37,6 +37,7 @@ import { limitWait } from './limit-wait.js';
  *
  * @param request - A view that is valid only until the handler returns or first waits, so copy what you keep.
  * @param timeoutMs - The caller's time limit in milliseconds.
+ * @returns The answer. It is read later, so do not change or transfer it: if the handler reuses a buffer, return a copy.
  */
 export type PeerCallHandler = (
   request: Uint8Array,
