@@ -72,13 +72,18 @@ describe('a client whose server closes', () => {
     expect([client.closed, Object(client.errored).code]).toEqual([true, code]);
   });
 
-  it('fails if it has a whole answer, but a part of its request was lost', async () => {
-    const link = await connected();
-    link.carry = (datagram) => (datagram.length < 500 ? [datagram] : []);
-    link.client.resume().end(Buffer.alloc(1000));
-    link.server.end('answer', () => link.server.destroy());
-    expect(await after(1000, failureOf(link.client))).toEqual(['PEER_CLOSED unknown']);
-  });
+  it.each([0, 1])(
+    'fails if it has a whole answer, but only %i bytes of its request have arrived',
+    async (bytes) => {
+      const link = await connected();
+      link.client.write(Buffer.alloc(bytes));
+      await wait(100);
+      link.carry = (datagram) => (datagram.length < 500 ? [datagram] : []);
+      link.client.resume().end(Buffer.alloc(1000));
+      link.server.end('answer', () => link.server.destroy());
+      expect(await after(1000, failureOf(link.client))).toEqual(['PEER_CLOSED unknown']);
+    },
+  );
 
   it('fails if it has not ended, and there was no answer', async () => {
     const { client, server } = await connected();
@@ -96,6 +101,29 @@ it('a stream waits for a source that is piped in, although its peer has ended', 
   await wait(5000);
   source.end('answer');
   expect(await after(1000, answer)).toEqual(['answer']);
+});
+
+describe.each(['ended', 'disconnected'])('a reader that begins after the peer has %s', (state) => {
+  it.each([1, 2 ** 16, 100_000, 500_000])('gets all %i bytes and the tail', async (bytes) => {
+    const { client, server } = new Link();
+    const head = 'x'.repeat(bytes);
+    client.write(head);
+    await wait(1000);
+    client.end('tail');
+    if (state === 'disconnected') server.end();
+    await wait(1000);
+    const isComplete = text(server).then((all) => all === `${head}tail`);
+    expect(await after(1000, isComplete)).toEqual([true]);
+  });
+});
+
+it('a writer fails if its peer dies after a whole answer, although nothing is in flight', async () => {
+  const link = new Link();
+  link.client.resume().write('the first half');
+  link.server.on('error', () => {}).end('answer');
+  await wait(3000);
+  link.carry = () => [];
+  expect(await after(32_000, failureOf(link.client))).toEqual(['PEER_DEAD unknown']);
 });
 
 it('a transfer ends without a further heartbeat', async () => {
@@ -120,6 +148,15 @@ it('a stream fails with the error that `send` throws', async () => {
     return [];
   };
   expect(await after(2000, once(link.client.end('file'), 'close'))).toEqual(['ENETDOWN']);
+});
+
+it('a stream whose `send` has thrown once tells its peer that it closes', async () => {
+  const link = await connected();
+  vi.spyOn(link, 'carry').mockImplementationOnce(() => {
+    throw Object.assign(new Error('the queue is full'), { code: 'ENOBUFS' });
+  });
+  link.client.write('file');
+  expect(await after(2000, finished(link.client), finished(link.server))).toEqual(['ENOBUFS', 'PEER_CLOSED']);
 });
 
 it('a stream fails if its peer resets the session', async () => {

@@ -85,6 +85,16 @@ describe.each([
     expect(await errorsAtClose).toEqual([]);
   });
 
+  it('with an error for a lost write, also after a write that is as short as an alert', async () => {
+    const { link, client, server, errorsAtClose } = await open();
+    client.write('hi');
+    await once(server, 'data');
+    server.end('answer', () => server.destroy());
+    await once(link.client, 'disconnect');
+    client.end('lost').resume();
+    expect(await errorsAtClose).toContain('PEER_CLOSED');
+  });
+
   it('with an error for the reader if the writer gives up', async () => {
     const { client, server, errorsAtClose } = await open();
     client.write(file, () => client.destroy());

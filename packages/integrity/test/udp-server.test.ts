@@ -68,6 +68,12 @@ it('serves a client that is restarted on the same port, and fails its earlier st
   expect(server.streams.size).toBe(0);
 });
 
+it('distinguishes clients whose address and port have the same digits', async () => {
+  const { connect } = start(echo);
+  const answers = [connect('10.0.0.1', 15_000).end('one'), connect('10.0.0.11', 5000).end('other')].map(text);
+  expect(await after(1000, ...answers)).toEqual(['one', 'other']);
+});
+
 it('fails its streams with its socket, and the next server tells their clients', async () => {
   const { network, socket, server, connect } = start(echo);
   const client = connect('client');
@@ -92,6 +98,15 @@ it('closes after its streams, and leaves new clients to the next server', async 
   expect(await after(1000, closed, text(client.end('early')))).toEqual([undefined, 'early']);
   udpServer(network.bind('server'), echo);
   expect(await after(1000, late)).toEqual(['late']);
+});
+
+it('closes while a disconnected stream still has data to read', async () => {
+  const accepted: DeliveryStream[] = [];
+  const { server, connect } = start((stream) => accepted.push(stream.end()));
+  connect('client').end('file');
+  await wait(1000);
+  expect(await after(1000, server.close())).toEqual([undefined]);
+  expect(await after(1000, ...accepted.map(text))).toEqual(['file']);
 });
 
 it('completes no handshake while it closes', async () => {
