@@ -158,6 +158,12 @@ describe('hedging', () => {
       expect(discarded).toEqual(ending === 503 ? [first] : []);
     });
 
+    it('retries on neither server if both fail', async () => {
+      const { attempts, end } = send({}, hedged());
+      await vi.advanceTimersByTimeAsync(1000);
+      expect([await end(first, 503), await end(second, 502), attempts.length]).toEqual(['pending', 502, 2]);
+    });
+
     it('cancels the other after a success, and its late response', async () => {
       const { attempts, discarded, end } = send({}, hedged());
       await vi.advanceTimersByTimeAsync(1000);

@@ -1,16 +1,17 @@
 /** `balancedFetch` with a source of server sets. */
 import { PassThrough } from 'node:stream';
 import { afterEach, expect, it, vi } from 'vitest';
-import { balancedFetch } from '../src/fetch/index.js';
+import { type BalancedFetchOptions, balancedFetch } from '../src/fetch/index.js';
 
 afterEach(() => void vi.useRealTimers());
 
-function following() {
+function following(options?: BalancedFetchOptions) {
   const source = new PassThrough({ objectMode: true });
   const errors: unknown[] = [];
   const get = balancedFetch(source, {
     fetch: async (url) => new Response(new URL(String(url)).host),
     onSourceError: (error) => errors.push(error),
+    ...options,
   });
   return { source, errors, get, ask: async () => await (await get('/')).text() };
 }
@@ -49,15 +50,31 @@ it('does not wait for the first set if the request is aborted already', async ()
   expect(failed).toHaveBeenCalledWith('stop');
 });
 
-it('stops following when it is closed', async () => {
-  const { source, get, ask } = following();
-  source.write(['http://a']);
-  await ask();
-  get.close();
-  source.write(['http://b']);
-  await expect.poll(() => source.destroyed).toBe(true);
-  expect(await ask()).toBe('a');
+it('an abort during the wait for the first set ends a Request, and cancels a streamed body', async () => {
+  const { get } = following();
+  const caller = new AbortController();
+  const { signal } = caller;
+  const cancel = vi.fn();
+  const request = new Request('http://a/', { signal });
+  const upload: RequestInit = { method: 'PUT', body: new ReadableStream({ cancel }), duplex: 'half', signal };
+  const outcomes = Promise.allSettled([get(request), get('/', upload)]);
+  caller.abort('stop');
+  expect(await outcomes).toMatchObject([{ reason: 'stop' }, { reason: 'stop' }]);
+  expect(cancel).toHaveBeenCalledExactlyOnceWith('stop');
 });
+
+it.each([{}, { healthCheck: { path: '/health' } }])(
+  'stops following when it is closed, with %j',
+  async (options) => {
+    const { source, get, ask } = following(options);
+    source.write(['http://a']);
+    await ask();
+    get.close();
+    source.write(['http://b']);
+    await expect.poll(() => source.destroyed).toBe(true);
+    expect(await ask()).toBe('a');
+  },
+);
 
 it('warns about a listener that throws, and keeps following', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
