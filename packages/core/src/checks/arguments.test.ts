@@ -206,8 +206,11 @@ it('a timeout is rounded up, and must fit a timer', () => {
     expect(() => parseTimeout(wrong, 'timeoutMs')).toThrow(InvalidArgumentError);
 });
 
-it('refuses bytes whose buffer was transferred, but not empty ones', () => {
-  const bytes = new Uint8Array(1);
+it.each([
+  ['Uint8Array', new Uint8Array(1)],
+  ['Buffer', Buffer.alloc(1)],
+])('refuses a %s that was transferred, but not an empty one', (_, bytes) => {
+  expect(parseBytes(bytes.subarray(1), 'data')).toHaveLength(0);
   structuredClone(bytes, { transfer: [bytes.buffer] });
   expect(() => parseBytes(bytes, 'data')).toThrow('data has a detached buffer');
   expect(parseBytes(new Uint8Array(0), 'data')).toHaveLength(0);

@@ -38,7 +38,7 @@ export function parseBytes(value: unknown, subject: string): Uint8Array {
 /** Transferred bytes look empty, but copying them throws. Node.js 20 lacks `ArrayBuffer.prototype.detached`. */
 function checkAttached(bytes: Uint8Array, subject: string): void {
   try {
-    bytes.fill(0, 0, 0);
+    new Uint8Array(bytes);
   } catch {
     throw new InvalidArgumentError(
       `${subject} has a detached buffer: copy the bytes before you transfer them`,
