@@ -35,8 +35,8 @@ export interface StreamOptions {
 export interface DeliveryStreamOptions extends StreamOptions {
   /**
    * Sends a datagram to the other side, which passes it to {@link DeliveryStream.receive}. The function may keep the
-   * bytes or drop them. If it throws, the stream fails with that error. Datagrams share a buffer, so pass
-   * `datagram.slice()` to `postMessage`.
+   * bytes or drop them. If it throws, the stream fails with that error. Datagrams share a buffer: to send one to
+   * a worker, pass `datagram.slice()` to `postMessage`.
    */
   readonly send: (datagram: Uint8Array) => void;
   /** Whether to wait silently and without a time limit for a peer. Set it on at most one side. Default `false`. */
@@ -403,5 +403,5 @@ function chunksOf(bytes: Uint8Array): Uint8Array[] {
   const chunks: Uint8Array[] = [];
   for (let start = 0; start < bytes.length; start += chunkBytesMax)
     chunks.push(bytes.subarray(start, start + chunkBytesMax));
-  return chunks.length === 1 ? chunks : chunks.map((chunk) => new Uint8Array(chunk));
+  return chunks.map((chunk) => (chunk.length === chunk.buffer.byteLength ? chunk : new Uint8Array(chunk)));
 }
