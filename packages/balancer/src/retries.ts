@@ -2,13 +2,13 @@
 import { InvalidArgumentError } from '@synod/core';
 import {
   describeValue,
+  MonotonicClock,
   parseFunctions,
   parseInteger,
   parseKnown,
   parseNumber,
   timerDelayMsMax,
 } from '@synod/core/toolkit';
-import { MonotonicClock } from './monotonic-clock.js';
 import { checkDelay, checkTime, isNumber } from './value-checks.js';
 
 /** Settings of {@link RetryBudget}. */

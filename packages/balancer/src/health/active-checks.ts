@@ -4,6 +4,7 @@
  */
 import type { Random } from '@synod/core';
 import {
+  MonotonicClock,
   parseArray,
   parseChoice,
   parseInteger,
@@ -12,7 +13,6 @@ import {
   type Resolved,
 } from '@synod/core/toolkit';
 import { randomOrDefault } from '../default-random.js';
-import { MonotonicClock } from '../monotonic-clock.js';
 import { checkDelay } from '../value-checks.js';
 
 /** Settings of {@link ActiveChecks}. */

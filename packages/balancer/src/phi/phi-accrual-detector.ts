@@ -6,8 +6,7 @@
  * trusted again.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue } from '@synod/core/toolkit';
-import { MonotonicClock } from '../monotonic-clock.js';
+import { describeValue, MonotonicClock } from '@synod/core/toolkit';
 import { type PhiOptions, type PhiSettings, parseMs, parsePhiOptions } from './phi-options.js';
 import { type PhiEvent, type PhiPeerStatus, WatchedPeer } from './watched-peer.js';
 

@@ -1,6 +1,5 @@
 /** Converts readings of the caller's clock to a time that never decreases. */
-import { parseNumber } from '@synod/core/toolkit';
-import { isNumber } from './value-checks.js';
+import { parseNumber } from './checks/arguments.js';
 
 /**
  * Largest backward jump that is treated as reordering. A larger jump means that the clock was set back, and is
@@ -34,7 +33,8 @@ export class MonotonicClock {
 
   /** Like {@link at}, but never negative. An invalid reading must not fail a request, so it gives the latest time. */
   lenientAt(reading: number): number {
-    return Math.max(0, isNumber(reading, -readingMax, readingMax) ? this.at(reading) : this.#latestMs);
+    const isValid = typeof reading === 'number' && Math.abs(reading) <= readingMax;
+    return Math.max(0, isValid ? this.at(reading) : this.#latestMs);
   }
 
   /**
