@@ -4,6 +4,7 @@ import { Duplex } from 'node:stream';
 import { SynodError } from '@synod/core';
 import {
   emitWarning,
+  MonotonicClock,
   parseBytes,
   parseChoice,
   parseFunction,
@@ -100,6 +101,7 @@ export class DeliveryStream extends Duplex {
   /** Port of the peer. It is set together with {@link remoteAddress}. */
   remotePort: number | undefined;
   readonly #connection: Connection;
+  readonly #clock = new MonotonicClock();
   readonly #send: (datagram: Uint8Array) => void;
   /** The write that the connection has not taken completely. */
   #write: { bytes: Uint8Array; readonly done: Callback } | undefined;
@@ -163,7 +165,7 @@ export class DeliveryStream extends Duplex {
    * @throws InvalidArgumentError when `datagram` is not a `Uint8Array`.
    */
   receive(datagram: Uint8Array): void {
-    this.#connection.receive(Buffer.from(parseBytes(datagram, 'datagram')), performance.now());
+    this.#connection.receive(Buffer.from(parseBytes(datagram, 'datagram')), this.#now());
     this.#sendOutgoing();
     this.#scheduleTurn();
   }
@@ -210,7 +212,7 @@ export class DeliveryStream extends Duplex {
   /** @hidden */
   override _final(done: Callback): void {
     this.#onFinished = done;
-    if (!this.#isEndOptional) this.#connection.end(performance.now());
+    if (!this.#isEndOptional) this.#connection.end(this.#now());
     this.#scheduleTurn();
   }
 
@@ -224,7 +226,7 @@ export class DeliveryStream extends Duplex {
   override _read(): void {
     this.#wantsData = true;
     if (this.#hasUnread) this.#scheduleTurn();
-    else this.#connection.noteWaitingReader(performance.now());
+    else this.#connection.noteWaitingReader(this.#now());
   }
 
   get #hasUnread(): boolean {
@@ -255,7 +257,7 @@ export class DeliveryStream extends Duplex {
       this.#write?.done(reason);
       this.#onFinished?.(reason);
     };
-    this.#connection.close(performance.now());
+    this.#connection.close(this.#now());
     this.#sendOutgoing();
     this.#scheduleTurn();
   }
@@ -271,7 +273,7 @@ export class DeliveryStream extends Duplex {
   }
 
   #turn(): void {
-    this.#connection.tick(performance.now());
+    this.#connection.tick(this.#now());
     if (!this.destroyed) this.#emitConnect();
     if (!this.destroyed) this.#continueWriting();
     if (!this.destroyed) this.#continueReading();
@@ -293,7 +295,7 @@ export class DeliveryStream extends Duplex {
 
   #continueWriting(): void {
     for (let write = this.#write; write !== undefined; write = this.#write) {
-      const taken = this.#connection.write(write.bytes, performance.now());
+      const taken = this.#connection.write(write.bytes, this.#now());
       write.bytes = write.bytes.subarray(taken);
       if (write.bytes.length > 0) return;
       this.#write = undefined;
@@ -322,7 +324,7 @@ export class DeliveryStream extends Duplex {
       this.#wantsData = false;
       if (this.push(chunk)) this.#wantsData = true;
     }
-    connection.setRead(this.#readBytes, performance.now());
+    connection.setRead(this.#readBytes, this.#now());
     if (!connection.hasReceivedAll || this.#hasUnread || this.#isEndPushed) return;
     this.#isEndPushed = true;
     this.push(null);
@@ -364,7 +366,7 @@ export class DeliveryStream extends Duplex {
 
   #complete(): void {
     // A TLS socket discards its unread data when this stream closes. It destroys this stream once that data is read.
-    if (this.#tls === 'open') this.#connection.close(performance.now());
+    if (this.#tls === 'open') this.#connection.close(this.#now());
     else this.destroy();
     this.#sendOutgoing();
   }
@@ -383,6 +385,11 @@ export class DeliveryStream extends Duplex {
     this.#isSending = false;
   }
 
+  /** Returns a time that never decreases. Fake timers set `performance.now()` back. */
+  #now(): number {
+    return this.#clock.at(performance.now());
+  }
+
   /** Keeps a timer that expires too early, because replacing it for each acknowledgement costs more than a turn. */
   #setTimer(): void {
     const { wakeAtMs } = this.#connection;
@@ -394,7 +401,7 @@ export class DeliveryStream extends Duplex {
       this.#timerAtMs = Number.POSITIVE_INFINITY;
       this.#scheduleTurn();
     };
-    this.#timer = setTimeout(wake, Math.max(1, Math.ceil(wakeAtMs - performance.now())));
+    this.#timer = setTimeout(wake, Math.max(1, Math.ceil(wakeAtMs - this.#now())));
   }
 }
 
