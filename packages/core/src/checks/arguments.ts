@@ -22,7 +22,10 @@ export function isBytes(value: unknown): value is Uint8Array {
  */
 export function parseBytes(value: unknown, subject: string): Uint8Array {
   if (isBytes(value)) {
-    if (value.length === 0) checkAttached(value, subject);
+    if (isDetached(value))
+      throw new InvalidArgumentError(
+        `${subject} has a detached buffer: copy the bytes before you transfer them`,
+      );
     return value;
   }
   const shown = describeValue(value);
@@ -35,14 +38,15 @@ export function parseBytes(value: unknown, subject: string): Uint8Array {
   throw new InvalidArgumentError(`${subject} is ${shown}: it must be a Uint8Array${remedy}`);
 }
 
-/** Transferred bytes look empty, but copying them throws. Node.js 20 lacks `ArrayBuffer.prototype.detached`. */
-function checkAttached(bytes: Uint8Array, subject: string): void {
+/** Returns whether the buffer of the bytes was transferred, for example to a worker. */
+export function isDetached(bytes: Uint8Array): boolean {
+  if (bytes.length > 0) return false;
+  // Transferred bytes look empty, but copying them throws. Node.js 20 lacks `ArrayBuffer.prototype.detached`.
   try {
     new Uint8Array(bytes);
+    return false;
   } catch {
-    throw new InvalidArgumentError(
-      `${subject} has a detached buffer: copy the bytes before you transfer them`,
-    );
+    return true;
   }
 }
 
