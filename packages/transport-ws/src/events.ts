@@ -120,7 +120,7 @@ export class ThrottledCounts<Kind> {
   /** Counts an occurrence. Returns the number of occurrences to report now, or 0 if no event is due. */
   add(kind: Kind, nowMs: number): number {
     const last = this.#byKind.get(kind);
-    if (last !== undefined && nowMs - last.reportedAtMs < 1000) {
+    if (last !== undefined && Math.abs(nowMs - last.reportedAtMs) < 1000) {
       last.unreported++;
       return 0;
     }

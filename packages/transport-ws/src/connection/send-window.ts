@@ -9,6 +9,7 @@
  * direction would answer the queue of the other with a longer one.
  */
 import { type Clock, DecodeError } from '@synod/core';
+import { MonotonicClock } from '@synod/core/toolkit';
 
 /** The bytes that were sent between a mark and the one before it. */
 interface Stretch {
@@ -38,7 +39,7 @@ const steadyShare = 0.9;
 
 /** The window of one direction of a connection. */
 export class SendWindow {
-  readonly #clock: Clock;
+  readonly #now: () => number;
   readonly #unconfirmed: SentStretch[] = [];
   readonly #recent: Stretch[] = [];
   #marksConfirmed = 0;
@@ -62,7 +63,9 @@ export class SendWindow {
   #measurement: 'draining' | 'starting' | 'inTransit' | undefined;
 
   constructor(clock: Clock) {
-    this.#clock = clock;
+    // Fake timers set the clock back, and a negative round trip could close the window forever.
+    const monotonic = new MonotonicClock();
+    this.#now = () => monotonic.at(clock.now());
   }
 
   /** Whether more may be sent now. */
@@ -96,7 +99,7 @@ export class SendWindow {
 
   /** Shrinks the window by the confirmations that are too old to show the rate of the link. Call it before sending. */
   update(): void {
-    const nowMs = this.#clock.now();
+    const nowMs = this.#now();
     const oldestMs = nowMs - this.#roundTripMs - queueMs;
     for (let first = this.#recent[0]; first !== undefined && first.atMs < oldestMs; first = this.#recent[0]) {
       this.#recentBytes -= first.bytes;
@@ -114,7 +117,7 @@ export class SendWindow {
 
   /** Records that a mark was sent. */
   marked(): void {
-    const atMs = this.#clock.now();
+    const atMs = this.#now();
     const isOutdated = atMs - this.#measuredSinceMs >= roundTripAgeMsMax;
     if (this.#measurement === 'starting') {
       this.#measurement = 'inTransit';
@@ -145,7 +148,7 @@ export class SendWindow {
       throw new DecodeError(
         `received a receipt for ${marks} marks: ${this.#marksConfirmed} are confirmed, and ${this.#unconfirmed.length} more were sent`,
       );
-    const nowMs = this.#clock.now();
+    const nowMs = this.#now();
     this.#marksConfirmed = marks;
     if (this.#measurement === 'inTransit') this.#endMeasurement(nowMs - this.#measuredSinceMs);
     for (const { bytes, atMs, bytesInTransit } of this.#unconfirmed.splice(0, count)) {

@@ -3,12 +3,13 @@
  */
 import type { Socket } from 'node:net';
 import type { Clock } from '@synod/core';
-import { addressKey } from '@synod/core/toolkit';
+import { addressKey, MonotonicClock } from '@synod/core/toolkit';
 
 /** A token bucket. */
 export class TokenBucket {
   readonly #perSecond: number;
   readonly #burst: number;
+  readonly #clock = new MonotonicClock();
   #tokens: number;
   #atMs: number;
 
@@ -20,7 +21,7 @@ export class TokenBucket {
     this.#perSecond = perSecond;
     this.#burst = burst;
     this.#tokens = burst;
-    this.#atMs = nowMs;
+    this.#atMs = this.#clock.at(nowMs);
   }
 
   /**
@@ -30,7 +31,7 @@ export class TokenBucket {
    * @returns Whether a token was available.
    */
   take(nowMs: number): boolean {
-    const elapsedMs = Math.max(0, nowMs - this.#atMs);
+    const elapsedMs = Math.max(0, this.#clock.at(nowMs) - this.#atMs);
     this.#atMs += elapsedMs;
     this.#tokens = Math.min(this.#burst, this.#tokens + (elapsedMs / 1000) * this.#perSecond);
     if (this.#tokens < 1) return false;
