@@ -50,11 +50,17 @@ function recordDueAt(nextAt: number, more = {}): string {
   return JSON.stringify({ expression: '@daily', timeZone: 'UTC', doneThrough: 0, nextAt, ...runs, ...more });
 }
 
+/** The time limit of a write includes its wait for the others, so one burst would time out on a busy machine. */
+async function inBatches(count: number, write: (at: number) => Promise<unknown>): Promise<void> {
+  const left = Array.from({ length: count }, (_, at) => at);
+  while (left.length > 0) await Promise.all(left.splice(0, 25).map(write));
+}
+
 test('finds one lock among 1,500 leases and the last of 300 schedules, and does not read them again', async () => {
   const { monitor, machine, grant, put, remove, sample } = await start();
   const tomorrow = recordDueAt(Date.now() + 86_400_000);
-  await Promise.all(Array.from({ length: 1_500 }, (_, at) => grant(at + 1)));
-  await Promise.all(Array.from({ length: 299 }, (_, at) => put(`synod/schedules/${at}`, tomorrow)));
+  await inBatches(1_500, (at) => grant(at + 1));
+  await inBatches(299, (at) => put(`synod/schedules/${at}`, tomorrow));
   await put('synod/schedules/foreign', 'no record');
   await put('synod/schedules/last', recordDueAt(1_000));
   await put('orders/2', 'worker', 2n);
