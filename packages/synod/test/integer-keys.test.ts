@@ -7,7 +7,11 @@ import { openCluster } from '../src/testing.js';
 type Validate = (value: unknown) => { value: object } | Promise<never>;
 
 const rows = (count: number, row = '{"1000":0}'): unknown[] => JSON.parse(`[${Array(count).fill(row)}]`);
-const refusal = { code: 'TOO_LARGE', effect: 'none', message: expect.stringContaining('use a Map') };
+const refusal = {
+  code: 'TOO_LARGE',
+  effect: 'none',
+  message: expect.stringMatching(/use a Map.* smaller calls/),
+};
 const cyclic = new Set<unknown>();
 cyclic.add(cyclic);
 
