@@ -72,6 +72,11 @@ export function observedLookup(): { lookup: typeof sharedLookup; pendingLookup: 
   return { lookup, pendingLookup: () => name };
 }
 
+/** Returns the reason for a timeout that has passed while the lookup of a name was pending. */
+export function describeSlowLookup(name: string, timeoutMs: number): string {
+  return `the lookup of the name ${name} took more than ${timeoutMs} ms`;
+}
+
 function schedule(host: string, hints: number | undefined): Promise<Address[]> {
   const start = () => askResolver(host, hints).finally(() => pending.delete(host));
   const takesTurns = timedOutNames.has(host);
