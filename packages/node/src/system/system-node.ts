@@ -35,7 +35,8 @@ export interface SystemNodeOptions<Result>
  * ```ts
  * const peers = { n1: 'ws://127.0.0.1:7001', n2: 'ws://127.0.0.1:7002', n3: 'ws://127.0.0.1:7003' };
  * const node = await openSystemNode({ id: 'n1', directory: 'data/n1', peers, machine });
- * await node.retry(() => node.submit(command));
+ * // The first start needs all nodes in `peers`.
+ * await node.retry(() => node.submit(command), { timeoutMs: 120_000 });
  * ```
  */
 export async function openSystemNode<Result>(
