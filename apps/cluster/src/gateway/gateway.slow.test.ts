@@ -1,10 +1,12 @@
 import { once } from 'node:events';
 import * as http from 'node:http';
+import { deferred } from '@synod/core/toolkit';
 import { type HttpHandler, HttpServer, json, RestError } from '@synod/etcd-server/internal/http';
 import { reservePorts, waitFor } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { type Gateway, startGateway } from './gateway.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';
+import { NodeProxy } from './proxy.js';
 
 /** A fake node with configurable responses. Like an embedded node, it serves its routes under a path. */
 class FakeNode {
@@ -199,6 +201,27 @@ describe('the proxy', () => {
       expect(nodes[0].requests.at(-1)).toEqual({ method: 'POST', target: `/app${path}`, body: '{}' });
       expect(nodes[0].headers).toMatchObject(headers);
     }
+  });
+
+  it.each(['GET', 'PUT'])('starts no further attempt of a %s whose client has left', async (method) => {
+    using pass = vi.spyOn(NodeProxy.prototype, 'pass');
+    const nodes = await startNodes();
+    const gateway = await startGatewayOver(nodes);
+    const gate = deferred<void>();
+    for (const node of nodes) {
+      node.responses = [new RestError({ code: 'NO_LEADER', message: 'no leader', retryable: true }), 'ok'];
+      node.responseGate = gate.promise;
+    }
+    const request = http.request(`${gateway.url}/v1/kv/a`, { method }).on('error', () => {});
+    request.end();
+    await waitFor('the first attempt', () => nodes.find((node) => node.requests.length > 0));
+    request.destroy();
+    await expect.poll(() => pass.mock.calls[0]?.[1].destroyed).toBe(true);
+    const picks = () => gateway.directory.nodes().map((node) => node.picks);
+    const before = picks();
+    gate.resolve();
+    await expect(pass.mock.results[0]?.value).rejects.toThrow(RestError);
+    expect(picks()).toEqual(before);
   });
 
   it('streams a watch, which has no timeout and ends when the client disconnects', async () => {
