@@ -58,3 +58,24 @@ describe('describeWaiting', () => {
     expect(describeWaiting(status(isolated), false, ['n1'], problems)).toMatch(/failed: unable to verify/);
   });
 });
+
+describe('PeerProblems', () => {
+  const refusal = { code: 'WRONG_CLUSTER', reason: 'another cluster' } as const;
+  const refused = (peer: string) =>
+    ({ type: 'refused', by: 'us', peer, remote: '10.0.0.1', refusal }) as const;
+  const known = [{ id: 'n1' }];
+
+  it('keeps the refusals of known peers only', () => {
+    const problems = new PeerProblems();
+    const ids = ['n1', ...Array.from({ length: 100 }, (_, serial) => `unknown-${serial}`)];
+    for (const id of ids) problems.update(refused(id), known);
+    expect(ids.filter((id) => problems.of(id) !== undefined)).toEqual(['n1']);
+  });
+
+  it('does not explain the loss of a peer with a client that was refused while the peer was connected', () => {
+    const problems = new PeerProblems();
+    problems.update(refused('n1'), known);
+    problems.update({ type: 'down', peer: 'n1', reason: 'the connection broke' }, known);
+    expect(problems.explain('n2', 'n1')).toMatch(/^it is not connected/);
+  });
+});
