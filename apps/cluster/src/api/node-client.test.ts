@@ -61,6 +61,13 @@ describe('a request to a server', () => {
     await expect(client.send(put)).rejects.toMatchObject({ code: 'NODE_UNREACHABLE', effect: 'none' });
   });
 
+  it('that answers with status 101 fails without a timeout', async () => {
+    const answer = 'HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n';
+    const port = await listen((socket) => socket.once('data', () => socket.write(answer)));
+    const sent = clientOf(port).send({ ...put, timeoutMs: undefined });
+    await expect(sent).rejects.toMatchObject({ code: 'NODE_UNREACHABLE', effect: 'unknown' });
+  });
+
   it('whose certificate is that of another host is not sent', async () => {
     const handler = vi.fn(() => json({}));
     const route = { method: 'PUT', path: '/*', access: 'client', handler } as const;

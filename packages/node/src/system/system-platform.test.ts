@@ -59,6 +59,16 @@ it('dials an absent peer often enough to meet one that lives for 200 ms', async 
   expect(Math.max(...delaysMs)).toBeLessThanOrEqual(200);
 });
 
+it('fails a request that is answered with status 101', async () => {
+  const server = createServer((_, response) => {
+    response.writeHead(101, { connection: 'upgrade', upgrade: 'websocket' }).end();
+  });
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  await expect(describeCluster(`ws://127.0.0.1:${port}`)).rejects.toThrow('closed without a response');
+});
+
 it('neither describes the cluster to a node without the token nor adds it', async () => {
   const { node, address } = await start('n1', { token });
   for (const credentials of [{}, { token: 'another secret, long enough' }]) {
