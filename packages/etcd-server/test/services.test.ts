@@ -209,6 +209,23 @@ describe('authentication', () => {
     return { etcd, anonymous, logIn, root: await logIn('root', 1), alice: await logIn('alice', 2) };
   }
 
+  test.each([{ password: '' }, { hashedPassword: '=' }])(
+    'a change to %j refuses every login until the next change',
+    async (empty) => {
+      const { anonymous, root, alice } = await secured({}, 1);
+      expect(await alice('auth/user/changepw', { name: 'root', ...empty })).toMatchObject(denied);
+      await root('auth/user/changepw', { name: 'alice', ...empty });
+      for (const password of ['', '*', 'secret'])
+        expect(await anonymous('auth/authenticate', { name: 'alice', password })).toMatchObject({
+          message: 'etcdserver: authentication failed, invalid user ID or password',
+        });
+      await root('auth/user/changepw', { name: 'alice', password: 'new' });
+      expect(await anonymous('auth/authenticate', { name: 'alice', password: 'new' })).toHaveProperty(
+        'token',
+      );
+    },
+  );
+
   test('a write in flight is stopped by the changes that take rights from its user, and by no others', async () => {
     const { root, alice, logIn } = await secured({}, 1);
     const apply = vi.spyOn(KvStateMachine.prototype, 'apply');

@@ -7,7 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import { status } from '@synod/etcd-client/internal/wire';
 import { eventually } from '@synod/testing/internal/processes';
 import { afterAll, expect, test } from 'vitest';
-import { accountChanges } from '../src/auth/accounts.js';
+import { accountChanges, lockedHash } from '../src/auth/accounts.js';
 import {
   copyFromEtcd,
   createEtcdSnapshot,
@@ -40,6 +40,7 @@ function storeWith(puts: number): KvStateMachine {
       accountChanges.enabled(true),
       accountChanges.user('root', { password: 'hash', roles: ['root'] }),
       accountChanges.user('ä', { password: '', roles: [] }),
+      accountChanges.user('locked', { password: lockedHash, roles: [] }),
       accountChanges.role('reader', [{ type: 0, key: 'YQ==', rangeEnd: 'AA==' }]),
     ]),
     ...Array.from({ length: puts }, (_, n) =>
@@ -107,6 +108,16 @@ test('a cycle of pages and the database of another program are refused', async (
   page.writeBigUInt64LE(page.readBigUInt64LE(header.id), header.bytes + branch.child);
   expect(() => load(bytes)).toThrow('do not form a tree');
   await expect(databaseOf({ other: () => [] }).then(load)).rejects.toThrow('not an etcd database');
+});
+
+test('a user whose password was emptied in etcd is imported as locked, so it can get a new one', async () => {
+  const original = storeWith(0);
+  // A message `User` that has only a name.
+  const user = [Buffer.from('locked'), Buffer.from('\x0a\x06locked')] as const;
+  const machine = load(await databaseOf({ ...(await bucketsOf(original)), authUsers: () => [user] }));
+  const entriesOf = ({ metadata }: KvStateMachine) => [...metadata].filter(([key]) => key.endsWith('locked'));
+  expect(entriesOf(machine)).toHaveLength(1);
+  expect(entriesOf(machine)).toEqual(entriesOf(original));
 });
 
 test('a key whose lease is missing is kept without a lease', async () => {

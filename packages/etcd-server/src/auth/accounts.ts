@@ -6,11 +6,14 @@ import { type SeededKey, seededKey } from '../kv/store/large-map.js';
 
 /** A stored user. */
 export interface User {
-  /** The bcrypt hash of the password; empty if the user has none. */
+  /** The bcrypt hash of the password; empty if the user was created without one, or {@link lockedHash}. */
   readonly password: string;
   /** Names of the roles, sorted. */
   readonly roles: readonly string[];
 }
+
+/** Stored after a change to an empty password. No password has this hash, but the user can be given a new password. */
+export const lockedHash = '*';
 
 /** A stored permission of a role. The keys are in base64. */
 export interface Grant {
