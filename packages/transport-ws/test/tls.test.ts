@@ -1,8 +1,9 @@
+import type { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { type ConnectionOptions, connect as connectTls, TLSSocket } from 'node:tls';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { createAuthority, issueCertificate } from '../src/certificates.js';
 import { sealHello } from '../src/handshake/handshake-frames.js';
@@ -297,4 +298,41 @@ describe('renewal of certificates without a restart', () => {
     const plain = await startNode('z');
     expect(() => plain.transport.renewTls(tlsOf('z'))).toThrow('created without the option tls');
   });
+});
+
+describe('acceptsCertificate gets the chain, in which an authority may be revoked,', () => {
+  it('on both ends of a connection', async () => {
+    const acceptsCertificate = ({ issuerCertificate }: X509Certificate) => issuerCertificate !== undefined;
+    const b = await startNode('b', { peers, tls: tlsOf('b', { acceptsCertificate }) });
+    const a = await startNode('a', { peers: toB(b), tls: tlsOf('a', { acceptsCertificate }) });
+    await expect.poll(() => a.transport.connected()).toEqual(['b']);
+  });
+
+  it('for each request of a connection', async () => {
+    const answers: unknown[] = [];
+    const b = await startNode('b', {
+      peers,
+      tls: tlsOf('b', { acceptsCertificate: ({ issuerCertificate }) => issuerCertificate !== undefined }),
+      onRequest: (_, response, certificateNames) => {
+        answers.push(certificateNames?.('a'));
+        response.end();
+      },
+    });
+    const own = { ...issueCertificate(authority, { dnsNames: ['a'], days: 1 }), ca: authority.cert };
+    const socket = connectTls({ host: '127.0.0.1', port: portOf(b), servername: 'b', ...own });
+    for (let request = 0; request < 2; request++) {
+      socket.write('GET / HTTP/1.1\r\nHost: b\r\n\r\n');
+      await once(socket, 'data');
+    }
+    socket.destroy();
+    expect(answers).toEqual([true, true]);
+  });
+});
+
+it('reads no chain for a refused node by default, because Node.js would leak one for each attempt', async () => {
+  using readChain = vi.spyOn(TLSSocket.prototype, 'getPeerX509Certificate');
+  const b = await startNode('b', { tls: tlsOf('b') });
+  await startNode('a', { peers: toB(b), tls: tlsOf('a') });
+  await b.recorder.until(() => b.recorder.events('refused').length > 0);
+  expect(readChain).not.toHaveBeenCalled();
 });

@@ -16,6 +16,7 @@ import { onAbort } from '@synod/core/toolkit';
 import { definiteFailure, notStartedFailure } from '../calls/exchange-error.js';
 import type { Failure } from '../calls/exchange-items.js';
 import type { DropReason } from '../events.js';
+import { peerCertificateOf } from '../handshake/peer-certificate.js';
 import type { TransportSettings } from '../options.js';
 import type { PeerStats } from '../transport-stats.js';
 import type { Connection } from './connection.js';
@@ -284,8 +285,7 @@ export class PeerLink {
 
 /** Returns when the certificate that a peer presented expires, in milliseconds since 1970; `undefined` without one. */
 function peerExpiryMs(socket: Socket | TLSSocket | undefined): number | undefined {
-  const certificate =
-    socket !== undefined && 'encrypted' in socket ? socket.getPeerX509Certificate() : undefined;
+  const certificate = socket !== undefined && 'encrypted' in socket ? peerCertificateOf(socket) : undefined;
   return certificate && Date.parse(certificate.validTo);
 }
 
