@@ -1,6 +1,6 @@
 /** Parses addresses given on the command line: `HOST:PORT`, `http://HOST:PORT`, and lists of `ID=URL` pairs. */
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { parseNodeId } from '@synod/core/toolkit';
+import { hideCredentials, parseNodeId } from '@synod/core/toolkit';
 
 /** URL schemes that an address may have. */
 export type Scheme = 'http' | 'https' | 'ws' | 'wss';
@@ -31,7 +31,7 @@ export function parseHostPort(text: string, option: string): HostPort {
   const port = Number(match?.[3]);
   if (match === null || port > 65_535) {
     throw new InvalidArgumentError(
-      `${option} is ${JSON.stringify(text)}: it must be HOST:PORT, such as 127.0.0.1:8701`,
+      `${option} is ${JSON.stringify(hideCredentials(text))}: it must be HOST:PORT, such as 127.0.0.1:8701`,
     );
   }
   return { host: match[1] ?? match[2] ?? '127.0.0.1', port };
@@ -50,7 +50,8 @@ export function parseNodeAddresses(
 ): readonly NodeAddress[] {
   const seen = new Set<NodeId>();
   return text.split(',').map((item) => {
-    const equals = item.indexOf('=');
+    // A password can contain an equals sign, but an id no colon.
+    const equals = /^[^=]*:/.test(item) ? -1 : item.indexOf('=');
     const id = parseNodeId(item.slice(0, Math.max(0, equals)).trim(), `the node in ${option}`);
     if (seen.has(id)) throw new InvalidArgumentError(`${option} contains ${id} twice`);
     seen.add(id);
@@ -70,7 +71,7 @@ export function parseUrl(text: string, option: string, ...schemes: readonly Sche
   const scheme = schemes.find((each) => url?.protocol === `${each}:`);
   if (url === undefined || scheme === undefined || url.hostname === '' || url.search + url.hash !== '') {
     throw new InvalidArgumentError(
-      `${option} contains ${JSON.stringify(text)}: it must be ${schemes.join(':// or ')}://HOST:PORT, with an optional path`,
+      `${option} contains ${JSON.stringify(hideCredentials(text))}: it must be ${schemes.join(':// or ')}://HOST:PORT, with an optional path`,
     );
   }
   return `${scheme}://${url.host}${url.pathname.replace(/\/+$/, '')}`;
@@ -89,5 +90,7 @@ export function isWildcard(host: string): boolean {
  * @throws InvalidArgumentError when an id is malformed.
  */
 export function parseIds(list: string, option: string): readonly NodeId[] {
-  return list.split(',').map((text) => parseNodeId(text.trim(), option));
+  return hideCredentials(list)
+    .split(',')
+    .map((text) => parseNodeId(text.trim(), option));
 }

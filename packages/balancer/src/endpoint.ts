@@ -1,6 +1,6 @@
 /** Endpoints, and the numbers that identify them within a balancer. */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseArray } from '@synod/core/toolkit';
+import { describeValue, hideCredentials, parseArray } from '@synod/core/toolkit';
 import { isNumber } from './value-checks.js';
 
 /**
@@ -44,12 +44,12 @@ export const noSlot: Slot = -1;
  * @throws InvalidArgumentError that names the endpoint, the field, its value and the allowed values.
  */
 export function checkEndpoints<E extends Endpoint>(endpoints: readonly E[]): Map<string, E> {
-  parseArray(endpoints, 'endpoints');
+  parseArray(hideCredentials(endpoints), 'endpoints');
   const byId = new Map<string, E>();
   for (const endpoint of endpoints) {
     if (typeof endpoint !== 'object' || endpoint === null)
       throw new InvalidArgumentError(
-        `an endpoint is ${describeValue(endpoint)}: it must be an object with an id`,
+        `an endpoint is ${describeValue(hideCredentials(endpoint))}: it must be an object with an id`,
       );
     const { id, weight, priority } = endpoint;
     if (typeof id !== 'string' || id === '') {

@@ -5,6 +5,7 @@ import { type Clock, encodeUtf8, InvalidArgumentError, type NodeId, type Peers, 
 import {
   checkPeers,
   describeValue,
+  hideCredentials,
   type Optional,
   parseArray,
   parseFunction,
@@ -12,6 +13,7 @@ import {
   parseInteger,
   parseKnown,
   parseNodeId,
+  parseObject,
   parseTimeout,
   type Resolved,
   timerDelayMsMax,
@@ -321,6 +323,7 @@ function listenAtOwnAddress({ id, peers, token, tls }: WebSocketTransportOptions
 }
 
 function parseListen(listen: ListenOptions | SharedServerOptions): ListenSettings {
+  parseObject(hideCredentials(listen), 'listen');
   parseKnown(listen, 'listen', ['host', 'port', 'additional', 'path', 'server']);
   if ('server' in listen) {
     const server = parseServer(listen.server, 'listen.server');
@@ -401,7 +404,7 @@ function parseAddress(id: NodeId, address: string, requiresTls: boolean): string
     ? 'wss://host:port[/path], because this node has a certificate'
     : 'ws://host:port[/path] or wss://host:port[/path]';
   throw new InvalidArgumentError(
-    `address of peer ${id} is ${describeValue(address)}: it must have the form ${form}`,
+    `address of peer ${id} is ${describeValue(hideCredentials(address))}: it must have the form ${form}`,
   );
 }
 

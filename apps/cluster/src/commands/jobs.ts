@@ -1,6 +1,6 @@
 /** `synod jobs`: shows the schedules, shares and locks of a store, and changes a schedule by name. */
 import { InvalidArgumentError, isSynodError } from '@synod/core';
-import { describeValue } from '@synod/core/toolkit';
+import { describeValue, hideCredentials } from '@synod/core/toolkit';
 import {
   changeSchedule,
   JobOverview,
@@ -119,6 +119,6 @@ function parseEtcdUrl(url: string, flags: EtcdFlags): EtcdEndpoint {
   const etcd = parseEtcd(url, flags);
   if (etcd !== undefined) return etcd;
   throw new InvalidArgumentError(
-    `${describeValue(url)} is not a URL: give one such as http://127.0.0.1:2379, or one of the commands ${Object.keys(subcommands).join(', ')}`,
+    `${describeValue(hideCredentials(url))} is not a URL: give one such as http://127.0.0.1:2379, or one of the commands ${Object.keys(subcommands).join(', ')}`,
   );
 }

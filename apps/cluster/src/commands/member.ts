@@ -1,6 +1,6 @@
 /** `synod member` and `synod transfer-leadership`: show and change the members of a cluster. */
 
-import { parseNodeId } from '@synod/core/toolkit';
+import { hideCredentials, parseNodeId } from '@synod/core/toolkit';
 import { parseIntegerText } from '@synod/etcd-server/internal/http';
 import type { MemberRequest } from '@synod/node/internal';
 import type { MembersDocument } from '@synod/telemetry';
@@ -87,8 +87,10 @@ function withChangeFlags(command: Command): Command {
 /** Reads `ID` or `ID=URL`. */
 function nodeOf(text: string): { readonly id: string; readonly urls: { readonly peer?: string } } {
   const [id = '', ...url] = text.split('=');
+  // Without an id, the text is a URL, which can contain a password.
+  parseNodeId(id.includes(':') ? hideCredentials(text) : id, 'the new node');
   const peer = url.length === 0 ? {} : { peer: parseUrl(url.join('='), 'the new node', 'ws', 'wss') };
-  return { id: parseNodeId(id, 'the new node'), urls: peer };
+  return { id, urls: peer };
 }
 
 async function change(flags: ChangeFlags, request: Change): Promise<void> {

@@ -1,6 +1,6 @@
 /** Converts the text of a flag, a variable or a key of the configuration file to the type of its setting. */
 import { InvalidArgumentError } from '@synod/core';
-import { timerDelayMsMax } from '@synod/core/toolkit';
+import { hideCredentials, timerDelayMsMax } from '@synod/core/toolkit';
 import type { JwtSettings } from '@synod/node';
 import type { Setting } from '@synod/node/internal';
 import { readSecurityFile } from '../security/security-files.js';
@@ -40,7 +40,7 @@ export function parseFlagValue({ type, range, etcdSyntax }: Setting, value: Flag
   const items = itemsOf(text);
   if (syntax === 'urls' && items.some((item) => !item.includes('://')))
     throw new InvalidArgumentError(
-      `${subject} is "${text}": it must be http://HOST:PORT, https://HOST:PORT or unix://PATH`,
+      `${subject} is "${hideCredentials(text)}": it must be http://HOST:PORT, https://HOST:PORT or unix://PATH`,
     );
   return items;
 }

@@ -4,7 +4,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { InvalidArgumentError } from '@synod/core';
-import { nearestName } from '@synod/core/toolkit';
+import { hideCredentials, nearestName } from '@synod/core/toolkit';
 import {
   kebabCase,
   type ProgramSettings,
@@ -154,7 +154,7 @@ function* readArguments(args: readonly string[]): Generator<NamedValue> {
       const remedy = ['gateway', 'grpc-proxy'].includes(word)
         ? "etcd's proxies are not included; run them with the etcd program"
         : 'write --flag VALUE, or --flag=false for a boolean flag';
-      refuse(`'${word}' is not a valid flag: ${remedy}`);
+      refuse(`'${hideCredentials(word)}' is not a valid flag: ${remedy}`);
     }
     const { name, isBoolean, isEtcds } =
       findFlag(given) ?? refuse(`flag provided but not defined: -${given}; ${suggest(given)}`);

@@ -5,6 +5,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, type NodeId, SynodError } from '@synod/core';
+import { hideCredentials } from '@synod/core/toolkit';
 import {
   deriveClusterName,
   deriveNodeId,
@@ -129,7 +130,9 @@ function initialMembers(flags: Flags): readonly NamedMember[] {
   for (const item of items) {
     const [, name, url = ''] = /^([^=]+)=(.*)$/.exec(item) ?? [];
     if (name === undefined)
-      throw new InvalidArgumentError(`--initial-cluster contains "${item}": it must be NAME=URL`);
+      throw new InvalidArgumentError(
+        `--initial-cluster contains "${hideCredentials(item)}": it must be NAME=URL`,
+      );
     urlsByName.set(name, [...(urlsByName.get(name) ?? []), url].sort());
   }
   return [...urlsByName].map(([name, peerURLs]) => ({ id: deriveNodeId(peerURLs, token), name, peerURLs }));

@@ -15,7 +15,7 @@ import { type NodeId, parseNodeId } from '../ids.js';
 import type { Optional } from '../options.js';
 import { parseBytes, parseFunctions } from './arguments.js';
 import type { CallbackGuard } from './callback-guard.js';
-import { describeThrown, describeValue } from './describe-value.js';
+import { describeThrown, describeValue, hideCredentials } from './describe-value.js';
 
 /** All reasons to refuse a hello. */
 export const helloRefusalCodes: readonly HelloRefusalCode[] = [
@@ -43,9 +43,9 @@ export const lanes: readonly Lane[] = ['protocol', 'log', 'request', 'snapshot']
 export function checkPeers(peers: Peers): void {
   if (Object.prototype.toString.call(peers) !== '[object Object]')
     throw new InvalidArgumentError(
-      `peers is ${describeValue(peers)}: it must be an object with a property for each node, such as { n1: 'ws://127.0.0.1:7001' }`,
+      `peers is ${describeValue(hideCredentials(peers))}: it must be an object with a property for each node, such as { n1: 'ws://127.0.0.1:7001' }`,
     );
-  for (const id of Object.keys(peers)) parseNodeId(id, 'an id in peers');
+  for (const id of Object.keys(peers)) parseNodeId(hideCredentials(id), 'an id in peers');
 }
 
 /**

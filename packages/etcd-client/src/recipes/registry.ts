@@ -6,6 +6,7 @@ import { priorityMax, weightMax, weightMin } from '@synod/balancer';
 import { InvalidArgumentError } from '@synod/core';
 import {
   describeValue,
+  hideCredentials,
   onAbort,
   parseFunction,
   parseInteger,
@@ -109,6 +110,7 @@ class Listing implements Registration {
       checkIntervalMs = 1000,
       ttlMs,
     } = parseOptions(options, ['signal', 'timeoutMs', 'ttlMs', 'isReady', 'checkIntervalMs']);
+    parseObject(hideCredentials(instance), 'the instance');
     parseKnown(instance, 'the instance', ['address', 'weight', 'priority', 'metadata']);
     const { address } = parseInstance(instance);
     this.#entry = {

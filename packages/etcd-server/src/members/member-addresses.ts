@@ -1,6 +1,7 @@
 /** URLs and ids of members in etcd's form, and their conversion to the addresses and ids of nodes. */
 import { createHash } from 'node:crypto';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
+import { hideCredentials } from '@synod/core/toolkit';
 
 /** A URL in the form that etcd's flags and membership API accept. */
 export interface EtcdUrl {
@@ -27,7 +28,7 @@ export function parseEtcdUrl(text: string, subject = 'a peer URL'): EtcdUrl {
   const [, ipv6, host = ipv6, port] = /^(?:\[(.+)\]|([\w.-]+)):(\d+)$/.exec(rest) ?? [];
   if (host !== undefined && URL.canParse(text)) return { isSecure, host, port: Number(port) };
   throw new InvalidArgumentError(
-    `${subject} contains ${JSON.stringify(text)}: it must be http://HOST:PORT, https://HOST:PORT or unix://PATH`,
+    `${subject} contains ${JSON.stringify(hideCredentials(text))}: it must be http://HOST:PORT, https://HOST:PORT or unix://PATH`,
   );
 }
 

@@ -1,6 +1,6 @@
 /** The addresses of a node: their forms, their checks, and how the log stores them. */
 import { type EngineKind, InvalidArgumentError, type LogIndex, type NodeId } from '@synod/core';
-import { describeValue, parseObject } from '@synod/core/toolkit';
+import { describeValue, hideCredentials, parseObject } from '@synod/core/toolkit';
 
 /** Known addresses of one node. */
 export interface NodeUrls {
@@ -58,11 +58,11 @@ export function memberFields({ peer, client }: NodeUrls): { address?: string; cl
 
 /** Checks the addresses of a node before they enter the log. If the transport refused them later, no node could start. */
 export function parseUrls(value: unknown, id: NodeId): NodeUrls {
-  const { peer, client } = parseObject(value as NodeUrls, 'urls');
+  const { peer, client } = parseObject(hideCredentials(value) as NodeUrls, 'urls');
   if (peer !== undefined) parseAddress(peer, `the address of ${id}`);
   if (client !== undefined && !isUrl(client, 'http'))
     throw new InvalidArgumentError(
-      `the client URL of ${id} is ${describeValue(client)}: it must have the form http://host:port`,
+      `the client URL of ${id} is ${describeValue(hideCredentials(client))}: it must have the form http://host:port`,
     );
   return readAddress(`${peer} ${client}`);
 }
@@ -79,7 +79,7 @@ export function parseAddress(
 ): { readonly host: string; readonly port: number; readonly path?: string } {
   if (!isUrl(address, 'ws'))
     throw new InvalidArgumentError(
-      `${subject} is ${describeValue(address)}: it must have the form ws://host:port, with or without a path`,
+      `${subject} is ${describeValue(hideCredentials(address))}: it must have the form ws://host:port, with or without a path`,
     );
   const { hostname, port, protocol, pathname } = new URL(address);
   // IPv6 addresses are in brackets in a URL.

@@ -1,7 +1,14 @@
 /** A node inside an application's process: what `openSystemNode`, `open` and `embed` share. */
 import type { Server } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue, parseFunction, parseKnown, parseNodeId, parseObject } from '@synod/core/toolkit';
+import {
+  describeValue,
+  hideCredentials,
+  parseFunction,
+  parseKnown,
+  parseNodeId,
+  parseObject,
+} from '@synod/core/toolkit';
 import { type NodeUrls, parseAddress, parseUrls } from '../contracts/addresses.js';
 import { readMemberFile } from '../data-directory/member-file.js';
 import { listPeers } from '../joining/peers-option.js';
@@ -135,7 +142,8 @@ function listenOf(
       `the address of ${id} is ${address}, but there is no tls: set tls, or set listen to where a proxy forwards the connections`,
     );
   if (listen === undefined) return { host, port, ...path };
-  const given = { ...path, ...parseObject(listen, 'listen') };
+  parseObject(hideCredentials(listen), 'listen');
+  const given = { ...path, ...listen };
   if (!('server' in given)) return given;
   const sharedPath = given.path ?? path.path;
   if (sharedPath !== undefined) return { ...given, path: sharedPath };
