@@ -10,7 +10,7 @@ import {
   stat,
   statfs,
 } from 'node:fs/promises';
-import type { FileHandle } from '@synod/core';
+import { type FileHandle, InvalidArgumentError } from '@synod/core';
 import { ownerOnly } from './owner-only.js';
 
 /** What shows whether a file was replaced or changed. */
@@ -40,7 +40,17 @@ export const threadPool: Disk = {
   remove: (path) => rm(path, { force: true }),
   async syncDirectory(path) {
     const folder = await open(path, 'r');
-    await folder.sync().finally(() => folder.close());
+    try {
+      await folder.sync();
+    } catch (error) {
+      // Yarn replaces the file handles of Node.js with its own, whose error has no code.
+      if (!String(error).includes('Method not implemented')) throw error;
+      throw new InvalidArgumentError(
+        `${path} cannot be synced, because Yarn's Plug'n'Play does not implement that: run "yarn config set nodeLinker node-modules" and "yarn install"`,
+      );
+    } finally {
+      await folder.close();
+    }
   },
   stat: (path) => stat(path),
   statfs: (path) => statfs(path),
