@@ -7,6 +7,8 @@ import * as path from 'node:path';
 import { cleanEnvironment, repositorySite, root, say, setup } from './pm.mjs';
 
 await setup();
+// This module needs the dependencies, which are installed only now.
+const { checkPending } = await import('./release-versions.mjs');
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-dry-'));
 process.on('exit', () => fs.rmSync(scratch, { recursive: true, force: true }));
 const clone = path.join(scratch, 'synod');
@@ -23,6 +25,8 @@ pnpmInClone('install', '--frozen-lockfile', '--prefer-offline', '--reporter=sile
 
 say('changes that the pending changesets describe');
 pnpmInClone('exec', 'changeset', 'status', '--verbose');
+// The check `release` below no longer finds the changesets.
+await checkPending(scratch, clone);
 say('new versions and changelogs');
 pnpmInClone('exec', 'changeset', 'version');
 // The lock file must match the new versions, which the packages include.

@@ -17,14 +17,18 @@ const independent = ['balancer', 'core', 'integrity', 'paxos', 'raft', 'transpor
 const sharedHelpers = ['@synod/core/engine-parts', '@synod/core/toolkit'];
 /** These share one version, because they use each other's internal entry points. */
 const together = published.map(({ name }) => name).filter((name) => !independent.includes(name));
+/** Before 1.0, a range such as `^0.1.0` excludes the next minor version. */
+const isBeforeOne = versionOf('@synod/core').startsWith('0.');
+/** Until then, these need a minor version whenever `core` gets one. `synod` stands for all that share its version. */
+const followCore = [...independent.filter((name) => name !== '@synod/core'), 'synod'];
 
 /** Checks which packages a changeset releases. Creates its copies in `folder`. */
 export async function checkReleases(folder) {
   for (const name of independent) {
-    const released = await release(folder, name, 'patch');
+    const released = await release(folder, [changeset(name, 'patch')]);
     assert.deepEqual([...released.keys()], [name], `a patch of ${name} must release no other package`);
   }
-  const afterRaft = await release(folder, '@synod/raft', 'minor');
+  const afterRaft = await release(folder, [changeset('@synod/raft', 'minor')]);
   assert.deepEqual(
     independent.filter((name) => afterRaft.has(name)),
     ['@synod/raft'],
@@ -35,7 +39,32 @@ export async function checkReleases(folder) {
     ['@synod/etcd-client', 'patch', `${major}.${minor}.${patch + 1}`],
     ['@synod/simulator', 'minor', `${major}.${minor + 1}.0`],
   ])
-    assert.deepEqual(await release(folder, name, kind), new Map(together.map((each) => [each, version])));
+    assert.deepEqual(
+      await release(folder, [changeset(name, kind)]),
+      new Map(together.map((each) => [each, version])),
+    );
+  if (!isBeforeOne) return;
+  const minors = followCore.map((name) => changeset(name, 'minor'));
+  const ofCore = changeset('@synod/core', 'minor');
+  assert.deepEqual(missingMinors(afterRaft), []);
+  assert.deepEqual(missingMinors(await release(folder, [ofCore])), followCore);
+  assert.deepEqual(missingMinors(await release(folder, [ofCore, ...minors])), []);
+}
+
+/** Checks that the changesets in `repository` release no minor version of `core` as a patch of its dependents. */
+export async function checkPending(folder, repository = root) {
+  const directory = path.join(repository, '.changeset');
+  const pending = fs
+    .readdirSync(directory)
+    .filter((file) => file.endsWith('.md') && file !== 'README.md')
+    .map((file) => fs.readFileSync(path.join(directory, file), 'utf8'));
+  if (!isBeforeOne || pending.length === 0) return;
+  const missing = missingMinors(await release(folder, pending));
+  assert.ok(
+    missing.length === 0,
+    `the changesets release a minor version of @synod/core, but not of ${missing.join(', ')}, so "npm update" would ` +
+      'install several copies of core: add a minor changeset for these packages, or release core as a patch if its change breaks nothing',
+  );
 }
 
 /** Checks the ranges with which a packed manifest depends on the other packages. */
@@ -57,13 +86,26 @@ export function checkRanges({ name, version, dependencies, peerDependencies }) {
   assert.deepEqual(undocumented, [], 'every entry point must be public, and in the API reference');
 }
 
-/** Runs `changeset version` with one changeset. Returns the new version of each package that it releases. */
-async function release(folder, name, kind) {
+/** Returns the packages that get at most a patch, although `core` gets more. */
+function missingMinors(released) {
+  const seriesOf = (version) => version.split('.', 2).join('.');
+  const exceedsPatch = (name) =>
+    released.has(name) && seriesOf(released.get(name)) !== seriesOf(versionOf(name));
+  return exceedsPatch('@synod/core') ? followCore.filter((name) => !exceedsPatch(name)) : [];
+}
+
+function changeset(name, kind) {
+  return `---\n'${name}': ${kind}\n---\n\nA change.\n`;
+}
+
+/** Runs `changeset version` with these texts as changesets. Returns the new version of each package that it releases. */
+async function release(folder, texts) {
   const copy = fs.mkdtempSync(path.join(folder, 'versions-'));
   const manifests = workspaces().map(({ directory }) => `${directory}/package.json`);
   for (const file of [...manifests, 'package.json', 'pnpm-workspace.yaml', '.changeset/config.json'])
     fs.cpSync(path.join(root, file), path.join(copy, file));
-  fs.writeFileSync(path.join(copy, '.changeset/trial.md'), `---\n'${name}': ${kind}\n---\n\nA change.\n`);
+  for (const [index, text] of texts.entries())
+    fs.writeFileSync(path.join(copy, `.changeset/trial-${index}.md`), text);
   await promisify(execFile)(process.execPath, [changesets, 'version'], { cwd: copy });
   const released = new Map(
     published
