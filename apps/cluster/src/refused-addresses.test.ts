@@ -7,6 +7,7 @@ import { createWebSocketTransport } from '@synod/transport-ws';
 import { connect, embed } from 'synod';
 import { afterAll, expect, it } from 'vitest';
 import { parseHostPort, parseIds, parseNodeAddresses, parseUrl } from './addresses.js';
+import { parseEtcd } from './commands/endpoint.js';
 import { readFlags } from './config/flags.js';
 import { readNodeOptions } from './config/read-node-options.js';
 
@@ -34,11 +35,13 @@ const uses: Record<string, (address: never) => unknown> = {
   address: (address) => embed({ ...node, address }),
   listen: (listen) => embed({ ...node, listen }),
   join: (join) => embed({ ...node, address: own, join }),
+  serve: (serve) => embed({ ...node, serve }),
   'serve.url': (url) => embed({ ...node, serve: { port: 0, url } }),
   '--listen': (address) => parseHostPort(address, '--listen'),
   '--endpoint': (address) => parseUrl(address, '--endpoint', 'https'),
   '--nodes': (address) => parseNodeAddresses(`a=${address}`, '--nodes', 'https'),
   '--nodes without an id': (address) => parseNodeAddresses(address, '--nodes', 'https'),
+  'a file or the URL of etcd': (address) => parseEtcd(`x${address}`, {}),
   '--members': (address) => parseIds(address, '--members'),
   '--listen-client-urls': (address) => readEtcdFlags('--listen-client-urls', address),
   '--initial-cluster': (address) => readEtcdFlags('--initial-cluster', `default=${address}`),
@@ -55,6 +58,17 @@ it.each(Object.entries(uses))('the error about %s has no password', async (_, us
         message: expect.not.stringContaining('hush'),
       });
     }
+});
+
+it('the error about a list of endpoints has no part of a password with a comma', () => {
+  expect(() => connect('http://app:hush,hush@host:1')).toThrow('an endpoint contains credentials');
+});
+
+it('the error about an address in place of a new member or an instance has no password', async () => {
+  await using store = await embed({ id: 'a', directory: await temporaryDirectory('addresses') });
+  const address = 'ws://app:hush@host:1';
+  await expect(store.members.add(address)).rejects.toThrow('ws://***@host:1');
+  await expect(store.client.register('api', address as never)).rejects.toThrow('ws://***@host:1');
 });
 
 it.each([

@@ -103,7 +103,8 @@ export function addEtcdFlags(command: Command): Command {
 
 /** Returns how to connect to the etcd at a URL, or `undefined` if the argument is a file. */
 export function parseEtcd(fileOrUrl: string, flags: EtcdFlags): EtcdEndpoint | undefined {
-  if (!fileOrUrl.includes('://')) return undefined;
+  // USER:PASSWORD@HOST:PORT is a URL without its scheme. An error about a file would show the password.
+  if (!fileOrUrl.includes('://') && !/^[\w.-]+:.*@[^@/]+:\d+$/.test(fileOrUrl)) return undefined;
   const { etcdCacert, etcdCert: cert, etcdKey: key, etcdUser = process.env.ETCDCTL_USER } = flags;
   const own = readTlsFiles({ cert, key }, ['--etcd-cert', '--etcd-key']);
   const [name, ...password] = etcdUser?.split(':') ?? [];

@@ -6,6 +6,7 @@ import {
   describeThrown,
   describeValue,
   emitWarning,
+  hideCredentials,
   parseFunction,
   parseKnown,
   parseString,
@@ -109,7 +110,7 @@ export function resolveSettings(options: ClientOptions, monitor?: Channel['monit
 
 /** Checks endpoints and certificates, and returns a channel for each endpoint. Nothing is connected yet. */
 export function openChannels(endpoints: string | readonly string[], tls?: TlsOptions): Channel[] {
-  const list = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
+  const list = typeof endpoints === 'string' ? hideCredentials(endpoints).split(',') : endpoints;
   if (!Array.isArray(list) || list.length === 0)
     throw new InvalidArgumentError(
       `endpoints is ${Array.isArray(list) ? 'empty' : describeValue(list)}: give a URL such as "http://127.0.0.1:2379", or an array of URLs`,

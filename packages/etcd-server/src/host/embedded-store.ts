@@ -2,7 +2,14 @@
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { InvalidArgumentError, isSynodError, SynodError } from '@synod/core';
-import { describeThrown, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
+import {
+  describeThrown,
+  hideCredentials,
+  parseInteger,
+  parseKnown,
+  parseObject,
+  parseString,
+} from '@synod/core/toolkit';
 import type { CloseOptions } from '@synod/etcd-client';
 import { createClient, parseCloseOptions } from '@synod/etcd-client/internal/wire';
 import {
@@ -211,6 +218,7 @@ function operatorCalls(node: InternalNode<unknown>, observer: StoreObserver) {
 }
 
 function parseServe(serve: ServeOptions, id: string): ClientPortOptions {
+  parseObject(hideCredentials(serve), 'serve');
   const { host = '127.0.0.1', tls } = parseKnown(serve, 'serve', serveNames);
   parseString(host, 'serve.host');
   const port = parseInteger(serve.port, 'serve.port', 0, 65_535);

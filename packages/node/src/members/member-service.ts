@@ -18,7 +18,7 @@ import {
   SynodError,
   type Transport,
 } from '@synod/core';
-import { parseArray, parseInteger, parseKnown, parseNodeId } from '@synod/core/toolkit';
+import { hideCredentials, parseArray, parseInteger, parseKnown, parseNodeId } from '@synod/core/toolkit';
 import { checkCall } from '../calls/call-table.js';
 import { limitWait } from '../calls/limit-wait.js';
 import type { PeerCalls } from '../calls/peer-calls.js';
@@ -102,7 +102,8 @@ export class MemberService implements NodeMembers {
 
   async add(id: NodeId, address?: string, options?: MemberOptions): Promise<readonly ClusterMember[]> {
     const urls = address === undefined ? {} : { peer: address };
-    return (await this.#complete({ type: 'set', id, urls }, options)).members;
+    // A caller may pass the address in place of the id, and the error would show it.
+    return (await this.#complete({ type: 'set', id: hideCredentials(id), urls }, options)).members;
   }
 
   async promote(id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]> {
