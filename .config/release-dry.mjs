@@ -7,8 +7,6 @@ import * as path from 'node:path';
 import { cleanEnvironment, repositorySite, root, say, setup } from './pm.mjs';
 
 await setup();
-// This module needs the dependencies, which are installed only now.
-const { checkPending } = await import('./release-versions.mjs');
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-dry-'));
 process.on('exit', () => fs.rmSync(scratch, { recursive: true, force: true }));
 const clone = path.join(scratch, 'synod');
@@ -26,7 +24,7 @@ pnpmInClone('install', '--frozen-lockfile', '--prefer-offline', '--reporter=sile
 say('changes that the pending changesets describe');
 pnpmInClone('exec', 'changeset', 'status', '--verbose');
 // The check `release` below no longer finds the changesets.
-await checkPending(scratch, clone);
+pnpmInClone('exec', 'node', '.config/release-pending.mjs');
 say('new versions and changelogs');
 pnpmInClone('exec', 'changeset', 'version');
 // The lock file must match the new versions, which the packages include.

@@ -51,9 +51,9 @@ export async function checkReleases(folder) {
   assert.deepEqual(missingMinors(await release(folder, [ofCore, ...minors])), []);
 }
 
-/** Checks that the changesets in `repository` release no minor version of `core` as a patch of its dependents. */
-export async function checkPending(folder, repository = root) {
-  const directory = path.join(repository, '.changeset');
+/** Checks that the pending changesets release no minor version of `core` as a patch of its dependents. */
+export async function checkPending(folder) {
+  const directory = path.join(root, '.changeset');
   const pending = fs
     .readdirSync(directory)
     .filter((file) => file.endsWith('.md') && file !== 'README.md')
