@@ -19,7 +19,7 @@ export type RejectReason =
   | 'NOT_WEBSOCKET'
   /** The request came from a web page. */
   | 'ORIGIN'
-  /** The client sent more bytes than a handshake needs. */
+  /** The client sent more bytes or messages than a handshake needs. */
   | 'TOO_MANY_BYTES'
   /** The client sent a text message, or violated the WebSocket protocol, during the handshake. */
   | 'MALFORMED_FRAME';

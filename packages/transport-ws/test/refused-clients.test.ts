@@ -17,9 +17,8 @@ const token = 'a token of enough bytes';
 const peers = { a: 'ws://127.0.0.1:1' };
 const hello = sealHello(helloOfA({ nonce: new Uint8Array(32) }));
 const refusal = sealRefusal({ code: 'WRONG_CERTIFICATE', reason: 'made up' });
-/** Masked WebSocket frames without data (RFC 6455 §5.2). */
+/** A masked WebSocket frame without data (RFC 6455 §5.2). */
 const emptyMessage = Buffer.of(0x82, 0x80, 0, 0, 0, 0);
-const ping = Buffer.of(0x89, 0x80, 0, 0, 0, 0);
 
 async function connectTo(node: TestNode) {
   const tcp = connect(portOf(node), '127.0.0.1');
@@ -41,9 +40,9 @@ it.each([
   const accepted = new Promise<Socket>((resolve) => server.once('connection', resolve));
   // The clock stands still, so no timeout closes the connection.
   const b = await startNode('b', { peers, token, listen: { server, path: '/b' }, clock: new ManualClock() });
-  const { tcp, rawPeer } = await connectTo(b);
+  const { rawPeer } = await connectTo(b);
   rawPeer.socket.send(first);
-  tcp.write(Buffer.alloc(1_200_000, ping));
+  rawPeer.socket.send(new Uint8Array(1_200_000));
   await rawPeer.closed;
   expect((await accepted).bytesRead).toBeLessThan(200_000);
 });
@@ -55,6 +54,19 @@ it('only four of the messages in one read are decoded', async () => {
   await rawPeer.closed;
   expect(receive).toHaveBeenCalledTimes(4);
 });
+
+it.each(['ping', 'pong'] as const)(
+  'a %s counts as a message, because Bun reports no bytes',
+  async (frame) => {
+    const b = await startNode('b', { peers, token });
+    const { rawPeer } = await connectTo(b);
+    for (let sent = 0; sent < 5; sent++) rawPeer.socket[frame]();
+    await rawPeer.closed;
+    expect(b.recorder.events('handshakeFailed')).toMatchObject([
+      { reason: 'received more than 4 messages during the handshake' },
+    ]);
+  },
+);
 
 it('neither limit applies to the batches that arrive in one read with the welcome', async () => {
   const b = await startNode('b', { peers });
