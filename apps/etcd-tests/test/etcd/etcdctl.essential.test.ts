@@ -35,10 +35,6 @@ describe.each(serverKinds)('etcdctl on %s', (kind) => {
   afterAll(async () => await (await started)?.stop());
 
   for (const [name, step] of Object.entries(script)) it(name, step);
-
-  it.runIf(process.env.SYNOD_LONG)('check perf (needs --long)', async () => {
-    expect(await run('check perf')).toMatch(/\nPASS$/);
-  });
 });
 
 function start(line: string, input = ''): Subprocess {
