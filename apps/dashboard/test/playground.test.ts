@@ -230,3 +230,10 @@ it.for(['light', 'dark'] as const)(
     }
   },
 );
+
+it("is part of a site whose API reference has a front page that fits a phone's width", async (test) => {
+  await serveSite(test);
+  await page.goto(`${url}api/index.html`);
+  await page.getByRole('table').first().waitFor();
+  expect(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)).toBe(0);
+});
