@@ -1,12 +1,9 @@
 /** `synod etcd` as real processes: members, ports, certificates, and the protection that all interfaces share. */
-import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs/promises';
 import * as http from 'node:http';
 import * as http2 from 'node:http2';
 import * as path from 'node:path';
-import { AsnConvert } from '@peculiar/asn1-schema';
-import * as x509 from '@peculiar/asn1-x509';
 import { afterReading } from '@synod/etcd-client/internal/wire';
 import type { ExplainDocument, NodeStatusDocument } from '@synod/telemetry';
 import {
@@ -21,6 +18,7 @@ import { createAuthority, issueCertificate } from '@synod/transport-ws/certifica
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { fetchJson, Program, readJson, runSynod } from './cluster-process.js';
 import { healthy } from './real-etcd.js';
+import { revocationList } from './revocation.js';
 
 interface Member {
   readonly ID: string;
@@ -126,14 +124,14 @@ test('every listener enforces its rules, and REST needs root once authentication
       10,
       `--listen-client-urls ${clientUrl(10)},${clientUrl(10, 'https')},unix://${socketPath} --listen-metrics-urls ${clientUrl(11)} ` +
         `--cert-file ${memberPem} --key-file ${memberPem} --trusted-ca-file ${ca} --client-cert-allowed-hostname app ` +
-        `--client-crl-file ${await fileWith('crl', revocationList(revoked.cert))} --peer-auto-tls --bcrypt-cost 4 --host-whitelist 127.0.0.1`,
+        `--client-crl-file ${await fileWith('crl', revocationList([revoked.cert]))} --peer-auto-tls --bcrypt-cost 4 --host-whitelist 127.0.0.1`,
     ),
   );
   expect(await grpcStatus(clientUrl(10))).toBe('0');
   expect(await grpcStatus(clientUrl(10, 'https'), {}, allowed)).toBe('0');
   for (const certificate of [{}, revoked, issue('c', 'other')])
     expect(await grpcStatus(clientUrl(10, 'https'), {}, certificate)).toBeUndefined();
-  await fileWith('crl', revocationList(revoked.cert, false));
+  await fileWith('crl', revocationList([revoked.cert], false));
   expect(await grpcStatus(clientUrl(10, 'https'), {}, allowed), 'with an unusable list').toBeUndefined();
   for (const [host, statusCode] of [
     ['127.0.0.1', 200],
@@ -535,22 +533,6 @@ async function grpcStatus(url: string, metadata = {}, certificate = {}): Promise
   await new Promise((resolve) => stream.on('close', resolve));
   afterReading(() => session.destroy());
   return received['grpc-status'];
-}
-
-function revocationList(cert: string, hasNextUpdate = true): Uint8Array {
-  const { serialNumber, issuer, signature } = AsnConvert.parse(
-    new X509Certificate(cert).raw,
-    x509.Certificate,
-  ).tbsCertificate;
-  const thisUpdate = new x509.Time(new Date());
-  const revokedCertificates = [
-    new x509.RevokedCertificate({ userCertificate: serialNumber, revocationDate: thisUpdate }),
-  ];
-  const tbsCertList = new x509.TBSCertList({ signature, issuer, thisUpdate, revokedCertificates });
-  if (hasNextUpdate) tbsCertList.nextUpdate = thisUpdate;
-  return new Uint8Array(
-    AsnConvert.serialize(new x509.CertificateList({ tbsCertList, signatureAlgorithm: signature })),
-  );
 }
 
 async function fileWith(name: string, content: string | Uint8Array): Promise<string> {
