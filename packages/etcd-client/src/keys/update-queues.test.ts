@@ -1,0 +1,19 @@
+/** The memory of the queues of updates. `concurrent-updates.test.ts` of the server tests them with a store. */
+import { expect, test } from 'vitest';
+import { UpdateQueues } from './update-queues.js';
+
+test.each([0, 1, 2, 3, 4, 5, 6])(
+  'no queue is left if a waiter is aborted %i microtasks before its turn',
+  async (microtasks) => {
+    const queues = new UpdateQueues();
+    const controller = new AbortController();
+    const leaveFirst = await queues.enter('k', controller.signal);
+    const second = Promise.allSettled([queues.enter('k', controller.signal).then((leave) => leave())]);
+    controller.abort();
+    for (let passed = 0; passed < microtasks; passed++) await undefined;
+    expect(queues.size).toBe(1);
+    leaveFirst();
+    await second;
+    expect(queues.size).toBe(0);
+  },
+);
