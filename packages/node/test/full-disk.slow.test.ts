@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { EngineKind, FileHandle, FileSystem, NodeId } from '@synod/core';
-import { MemoryNetwork } from '@synod/core/memory';
+import { ManualClock, MemoryNetwork } from '@synod/core/memory';
 import { nodeFileSystem, openWal } from '@synod/storage-wal';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { NodeEvent } from '../src/index.js';
@@ -11,6 +11,25 @@ import type { InternalNode, SubmitOptions } from '../src/internal.js';
 import { add, type Count, Counter } from './counter.js';
 import { engineNames, engines } from './engines.js';
 import { openTestNode } from './open-node.js';
+
+const tickMs = 10;
+let ticking: NodeJS.Timeout | undefined;
+let pendingOperations = 0;
+
+/** Returns a clock that stops while a file operation is pending, so that a slow disk cannot cause an election. */
+function startClock(): ManualClock {
+  const clock = new ManualClock();
+  ticking = setInterval(() => {
+    if (pendingOperations === 0) clock.advance(tickMs);
+  }, tickMs);
+  return clock;
+}
+
+/** Counts a file operation as pending until it ends. */
+function counted<Value>(operation: Promise<Value>): Promise<Value> {
+  pendingOperations++;
+  return operation.finally(() => pendingOperations--);
+}
 
 /** A disk that can be filled. */
 class FillableDisk {
@@ -23,15 +42,15 @@ class FillableDisk {
   constructor(folder: string) {
     const real = nodeFileSystem(folder);
     this.fileSystem = {
-      open: async (path, mode) => this.#watched(path, await real.open(path, mode)),
-      list: (path) => real.list(path),
-      makeDirectory: (path) => real.makeDirectory(path),
-      rename: (from, to) => real.rename(from, to),
+      open: async (path, mode) => this.#watched(path, await counted(real.open(path, mode))),
+      list: (path) => counted(real.list(path)),
+      makeDirectory: (path) => counted(real.makeDirectory(path)),
+      rename: (from, to) => counted(real.rename(from, to)),
       remove: (path) => {
         this.#isReserveGone ||= this.isFull && path === 'reserve';
-        return real.remove(path);
+        return counted(real.remove(path));
       },
-      syncDirectory: (path) => real.syncDirectory(path),
+      syncDirectory: (path) => counted(real.syncDirectory(path)),
     };
   }
 
@@ -43,16 +62,16 @@ class FillableDisk {
     return {
       write: (bytes, position) =>
         this.#takes(path)
-          ? file.write(bytes, position)
+          ? counted(file.write(bytes, position))
           : Promise.reject(Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' })),
-      read: (position, length) => file.read(position, length),
-      size: () => file.size(),
+      read: (position, length) => counted(file.read(position, length)),
+      size: () => counted(file.size()),
       truncate: (length) => {
         this.#isReserveGone ||= this.isFull && path === 'reserve';
-        return file.truncate(length);
+        return counted(file.truncate(length));
       },
-      dataSync: () => file.dataSync(),
-      close: () => file.close(),
+      dataSync: () => counted(file.dataSync()),
+      close: () => counted(file.close()),
     };
   }
 }
@@ -70,6 +89,7 @@ const events: NodeEvent[] = [];
 
 async function startAll(engine: EngineKind, ids: readonly NodeId[]): Promise<readonly Node[]> {
   const network = new MemoryNetwork();
+  const clock = startClock();
   return Promise.all(
     ids.map(async (id, position) => {
       const disk = new FillableDisk(join(folder, id));
@@ -84,7 +104,8 @@ async function startAll(engine: EngineKind, ids: readonly NodeId[]): Promise<rea
         founders: ids,
         storage,
         transport: network.transport(id),
-        tickMs: 10,
+        clock,
+        tickMs,
         onEvent: (event) => events.push(event),
       });
       return { id, disk, node, counter };
@@ -99,13 +120,10 @@ function isFull(node: InternalNode<Count>): boolean {
 async function leading(among: readonly Node[]): Promise<Node> {
   let leader: Node | undefined;
   await expect
-    .poll(
-      () => {
-        leader = among.find(({ node }) => node.isLeader);
-        return leader;
-      },
-      { timeout: 10_000 },
-    )
+    .poll(() => {
+      leader = among.find(({ node }) => node.isLeader);
+      return leader;
+    })
     .toBeDefined();
   if (leader === undefined) throw new Error('there is no leader');
   return leader;
@@ -118,6 +136,7 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await Promise.all(nodes.map(({ node }) => node.stop()));
+  clearInterval(ticking);
   await rm(folder, { recursive: true, force: true });
 });
 
@@ -144,6 +163,8 @@ describe.each(engineNames)('with %s, a full disk', (engine) => {
     const total = next.counter.total;
     expect([51, 61]).toContain(total);
     await expect.poll(() => full.node.platform.storage.space?.reserveLeft).toBe(0);
+    // It drops messages with entries, so it may learn of the new leader only from the next heartbeat.
+    await expect.poll(() => full.node.leader).toBe(next.id);
     // It could not apply a command that it passes on.
     await expect(full.node.submit(add(1000))).rejects.toMatchObject({ code: 'STORAGE_FULL', effect: 'none' });
     // New writes do not fit on this disk, but the node still takes part.
@@ -153,10 +174,10 @@ describe.each(engineNames)('with %s, a full disk', (engine) => {
     const story = () => events.filter(({ node }) => node === full.id).map(({ event }) => event.type);
     expect(story()).toContain('storageFull');
     expect(story()).not.toContain('failed');
-    await expect.poll(story, { timeout: 10_000 }).toContain('snapshotFailed');
+    await expect.poll(story).toContain('snapshotFailed');
 
     full.disk.isFull = false;
-    await expect.poll(() => full.counter.total, { timeout: 10_000 }).toBe(total);
+    await expect.poll(() => full.counter.total).toBe(total);
     await expect.poll(story).toContain('storageHasSpace');
     expect(full.node.status().snapshotFailure).toBeUndefined();
     expect(await open).toBe(total === 61 ? 'applied' : 'unknown');
@@ -174,9 +195,7 @@ describe.each(engineNames)('with %s, a full disk', (engine) => {
     full.disk.isFull = true;
     for (const amount of [1, 2]) {
       const { index } = await leader.node.propose(add(amount));
-      await expect
-        .poll(() => full.node.status().engine.snapshot.index, { timeout: 10_000 })
-        .toBeGreaterThanOrEqual(index);
+      await expect.poll(() => full.node.status().engine.snapshot.index).toBeGreaterThanOrEqual(index);
     }
   });
 

@@ -9,6 +9,7 @@ import { inspect } from 'node:util';
 import type { TransportHandler } from '@synod/core';
 import { eventually } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { ThrottledCounts } from '../src/events.js';
 import { CallRefusedError, type WebSocketTransportOptions } from '../src/index.js';
 import { bytesOf, CallRecorder, closeNodes, failureOf, startNode, startPair, urlOf } from './test-node.js';
 
@@ -136,8 +137,17 @@ function memberAt(options: object, path: string): [owner: object, name: string] 
   return [owner, name];
 }
 
+/** Makes all failures count as simultaneous. Otherwise, one that comes a second after the first is reported too. */
+function freezeThrottleTime(): void {
+  const { add } = ThrottledCounts.prototype;
+  vi.spyOn(ThrottledCounts.prototype, 'add').mockImplementation(function (this: unknown, kind) {
+    return add.call(this, kind, 0);
+  });
+}
+
 describe('a transport keeps working and reports the failure when', () => {
   it.each(Object.keys(handlerCallbacks))('%s of its handler fails', async (name) => {
+    freezeThrottleTime();
     const trials = Object.entries(faults).map(async ([how, fault]) => {
       const handler = handlerOf(new CallRecorder());
       const calls = injectFault(handler, name, fault);
