@@ -7,8 +7,10 @@ test.each([0, 1, 2, 3, 4, 5, 6])(
   async (microtasks) => {
     const queues = new UpdateQueues();
     const controller = new AbortController();
-    const leaveFirst = await queues.enter('k', controller.signal);
-    const second = Promise.allSettled([queues.enter('k', controller.signal).then((leave) => leave())]);
+    const leaveFirst = await queues.enter('k', controller.signal, 10_000);
+    const second = Promise.allSettled([
+      queues.enter('k', controller.signal, 10_000).then((leave) => leave()),
+    ]);
     controller.abort();
     for (let passed = 0; passed < microtasks; passed++) await undefined;
     expect(queues.size).toBe(1);

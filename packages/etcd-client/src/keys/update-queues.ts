@@ -2,15 +2,28 @@
  * The updates that wait in the process. Of several concurrent attempts to update a key, only one can succeed, so a client
  * runs its updates of each key one at a time.
  */
+import { waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import { abortError, EtcdError } from '../errors.js';
 import { Semaphore } from '../semaphore.js';
+
+/** An update is late if it gets its turn only after this share of its time limit. */
+const lateShare = 0.9;
+
+interface Queue {
+  readonly turn: Semaphore;
+  /**
+   * Whether a late update has timed out or was aborted during its turn. From then on, late updates skip their turn.
+   * Without this rule, under a lasting overload each update would start just before its time limit, and none would complete.
+   */
+  isOverloaded: boolean;
+}
 
 const byConnection = new WeakMap<Connection, UpdateQueues>();
 
 /** The queues of one client, which all of its prefixes share. */
 export class UpdateQueues {
-  readonly #byKey = new Map<string, Semaphore>();
+  readonly #byKey = new Map<string, Queue>();
 
   static of(connection: Connection): UpdateQueues {
     const queues = byConnection.get(connection) ?? new UpdateQueues();
@@ -28,15 +41,24 @@ export class UpdateQueues {
    *
    * @param key - The key with its prefix.
    * @param signal - Ends the wait, which then rejects with the effect `none`.
+   * @param timeoutMs - The time limit of the update. The caller aborts `signal` when it has passed.
    */
-  async enter(key: string, signal: AbortSignal): Promise<() => void> {
-    const queue = this.#byKey.get(key) ?? new Semaphore(1);
+  async enter(key: string, signal: AbortSignal, timeoutMs: number): Promise<() => void> {
+    const lateFromMs = performance.now() + lateShare * timeoutMs;
+    const queue = this.#byKey.get(key) ?? { turn: new Semaphore(1), isOverloaded: false };
     this.#byKey.set(key, queue);
-    if (!queue.tryTake() && !(await queue.wait(Number.POSITIVE_INFINITY, signal))) throw waitError(signal);
-    return () => {
-      queue.release();
-      if (queue.isUnused) this.#byKey.delete(key);
+    const { turn } = queue;
+    if (!turn.tryTake() && !(await turn.wait(Number.POSITIVE_INFINITY, signal))) throw waitError(signal);
+    const isLate = performance.now() > lateFromMs;
+    const leave = () => {
+      if (isLate && signal.aborted) queue.isOverloaded = true;
+      turn.release();
+      if (turn.isUnused) this.#byKey.delete(key);
     };
+    if (!isLate || !queue.isOverloaded) return leave;
+    leave();
+    await waitAtMost(Number.POSITIVE_INFINITY, signal);
+    throw waitError(signal);
   }
 }
 
