@@ -100,18 +100,21 @@ it('close lets waiting updates finish, and rejects those that are left at its li
   await closing;
 });
 
-it('a key that gets twice as many updates as it can take still completes half of them, in order', async () => {
-  const keys = open().keys<number>('a/');
-  const updates = Array.from({ length: 200 }, (_, at) =>
-    sleep(at / 2).then(() => keys.update('n', incrementSlowly, { timeoutMs: 20_100 })),
-  );
-  const outcomes = await outcomesAfter(125, updates);
-  const values = outcomes.filter((outcome) => typeof outcome === 'number');
-  expect(values.length).toBeGreaterThanOrEqual(100);
-  expect(values).toEqual(values.map((_, at) => at + 1));
-  for (const error of outcomes.filter((outcome) => typeof outcome !== 'number'))
-    expect(error).toMatchObject({ code: 'TIMED_OUT', effect: 'none' });
-});
+it.each([4100, 20_100])(
+  'at twice its capacity, a key completes about half of its updates (limit %i ms)',
+  async (timeoutMs) => {
+    const keys = open().keys<number>('a/');
+    const updates = Array.from({ length: 200 }, (_, at) =>
+      sleep(at / 2).then(() => keys.update('n', incrementSlowly, { timeoutMs })),
+    );
+    const outcomes = await outcomesAfter(125, updates);
+    const values = outcomes.filter((outcome) => typeof outcome === 'number');
+    expect(values.length).toBeGreaterThanOrEqual(100);
+    expect(values).toEqual(values.map((_, at) => at + 1));
+    for (const error of outcomes.filter((outcome) => typeof outcome !== 'number'))
+      expect(error).toMatchObject({ code: 'TIMED_OUT', effect: 'none' });
+  },
+);
 
 it('an update uses the last of its time if the key is not overloaded', async () => {
   const keys = open().keys<number>('a/');

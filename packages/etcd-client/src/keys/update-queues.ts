@@ -7,16 +7,15 @@ import type { Connection } from '../connection/connection.js';
 import { abortError, EtcdError } from '../errors.js';
 import { Semaphore } from '../semaphore.js';
 
-/** An update is late if it gets its turn only after this share of its time limit. */
-const lateShare = 0.9;
-
 interface Queue {
   readonly turn: Semaphore;
   /**
-   * Whether a late update has timed out or was aborted during its turn. From then on, late updates skip their turn.
-   * Without this rule, under a lasting overload each update would start just before its time limit, and none would complete.
+   * The time that a late update must have left to take its turn. An update is late if it has waited for more than half
+   * of its time limit. When a late update times out during its turn, this becomes twice the time that it had.
+   *
+   * Without this minimum, a lasting overload would start each update just before its time limit, so none would complete.
    */
-  isOverloaded: boolean;
+  leftMsMin: number;
 }
 
 const byConnection = new WeakMap<Connection, UpdateQueues>();
@@ -44,18 +43,20 @@ export class UpdateQueues {
    * @param timeoutMs - The time limit of the update. The caller aborts `signal` when it has passed.
    */
   async enter(key: string, signal: AbortSignal, timeoutMs: number): Promise<() => void> {
-    const lateFromMs = performance.now() + lateShare * timeoutMs;
-    const queue = this.#byKey.get(key) ?? { turn: new Semaphore(1), isOverloaded: false };
+    const endMs = performance.now() + timeoutMs;
+    const queue = this.#byKey.get(key) ?? { turn: new Semaphore(1), leftMsMin: 0 };
     this.#byKey.set(key, queue);
     const { turn } = queue;
     if (!turn.tryTake() && !(await turn.wait(Number.POSITIVE_INFINITY, signal))) throw waitError(signal);
-    const isLate = performance.now() > lateFromMs;
+    const leftMs = endMs - performance.now();
+    const isLate = leftMs < timeoutMs / 2;
     const leave = () => {
-      if (isLate && signal.aborted) queue.isOverloaded = true;
+      const hasTimedOut = signal.aborted && abortError(signal).code === 'TIMED_OUT';
+      if (isLate && hasTimedOut) queue.leftMsMin = Math.max(queue.leftMsMin, 2 * leftMs);
       turn.release();
       if (turn.isUnused) this.#byKey.delete(key);
     };
-    if (!isLate || !queue.isOverloaded) return leave;
+    if (!isLate || leftMs >= queue.leftMsMin) return leave;
     leave();
     await waitAtMost(Number.POSITIVE_INFINITY, signal);
     throw waitError(signal);
