@@ -1,6 +1,6 @@
 /**
- * The only place where this package reads the platform's random source: once for each object that is created without
- * the option `random`. Everything else follows from that seed and from the calls.
+ * The only place where this package calls `Math.random`. It seeds one generator for each object that is created without
+ * the option `random`. Given that seed and the same calls, the object behaves deterministically.
  */
 import { Random } from '@synod/core';
 import { parseFunctions } from '@synod/core/toolkit';

@@ -13,10 +13,14 @@ interface Row<E extends Endpoint> {
   endpoint: E;
   weight: number;
   share: number;
-  /** Weight times share; 0 while the endpoint is not in the set or is excluded from the current pick. */
+  /** `weight` times the health factor `share`; 0 if the endpoint has left the set or the current pick excludes it. */
   effective: number;
   inFlight: number;
-  /** The requests in flight that strategies ignore, and the time up to which they were picked. */
+  /**
+   * The requests that were in flight when health checks last took the endpoint out of use or found it usable again.
+   * They may hang forever, so strategies do not count them as load. `count` is how many remain, and `untilMs` is the
+   * time of that change.
+   */
   readonly outdated: { count: number; untilMs: number };
   readonly statistics: RequestStatistics;
   /** Whether the endpoint is in the set. If not, its slot is kept only for its requests in flight. */
@@ -142,7 +146,7 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
     this.version += 1;
   }
 
-  /** Counts the end of a request if it is outdated, and returns whether it is. */
+  /** Returns whether a request that has just ended was outdated (see `outdate`). If so, lowers `outdated.count`. */
   endOutdated(slot: Slot, pickedAtMs: number): boolean {
     const outdated = this.rows[slot]?.outdated;
     if (outdated === undefined || outdated.count === 0 || pickedAtMs > outdated.untilMs) return false;
@@ -174,7 +178,7 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
   }
 }
 
-/** The endpoints that a strategy can see: all endpoints of a balancer, or those of one tier. */
+/** The endpoints that a strategy can see: all endpoints of a balancer, or those of one priority tier. */
 export class EndpointView {
   readonly #table: SlotTable;
   #slots: readonly Slot[] = [];
@@ -226,7 +230,10 @@ export class EndpointView {
     return this.#table.weight(slot);
   }
 
-  /** Returns the number of requests in flight, without those from before health checks found a fault or a repair. */
+  /**
+   * Returns the number of requests in flight. When health checks mark an endpoint as unhealthy or find that it has
+   * recovered, its earlier requests no longer count, because they may hang forever.
+   */
   inFlight(slot: Slot): number {
     const row = this.#table.rows[slot];
     return row === undefined ? 0 : row.inFlight - row.outdated.count;

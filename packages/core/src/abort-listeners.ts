@@ -13,7 +13,7 @@ export interface AbortSource {
 
 interface Followers {
   readonly callbacks: Set<() => void>;
-  /** The only listener of the signal. */
+  /** The one listener that this module adds to the signal. It calls all `callbacks`. */
   readonly listener: () => void;
 }
 

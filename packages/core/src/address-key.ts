@@ -1,4 +1,4 @@
-/** What limits for each client address count as one address. */
+/** Decides which IP addresses count as the same client in per-address limits. */
 
 /**
  * Returns the key under which a limit counts an IP address. For IPv6 this is the /64 prefix, because a host usually

@@ -1,15 +1,15 @@
-/** The timer of a call, which lets an answer that has arrived in time win. */
+/** A timeout for calls. If the event loop was blocked, it waits longer, so that answers that arrived can be read. */
 import type { Clock } from './contracts/clock.js';
 
-/** A timer that is late by less than this many milliseconds counts as punctual. */
+/** A timer that fires less than this many milliseconds late is not extended. */
 const lateMsMin = 2;
-/** An extension is as long as the timer was late, up to `msMax`. The event loop can be blocked again during it. */
+/** Maximum length and number of extensions. Several may be needed, because the event loop can block again. */
 const extension = { msMax: 500, countMax: 3 };
 
 /**
- * Calls a function when a call has had no answer for some time. After a blocked event loop, timers run before the answers
- * that have arrived meanwhile are read. So a late timer is extended by as much as it was late, by at most 500 ms, and at
- * most three times.
+ * Calls `onTimeout` when a call has had no answer for `timeoutMs`. When a blocked event loop resumes, Node.js runs its
+ * timers first, and only then reads the answers that have arrived. A timer that fires late is therefore extended by as
+ * much as it was late, up to 500 ms. It is extended at most three times.
  *
  * @param timeoutMs - Milliseconds from now, at least 0.
  * @returns Function that cancels the timer if it has not fired yet.

@@ -37,7 +37,7 @@ const refusalBrand: unique symbol = Symbol.for('synod.refusal');
  * installed.
  */
 export class SynodError extends Error {
-  /** Name of the class. It is a field, because an assignment throws if `Error.prototype` is frozen. */
+  /** Name of the class. Declared as a field, because `this.name = ...` throws if `Error.prototype` is frozen. */
   override name: string = this.constructor.name;
   /** Stable machine-readable code, such as `NOT_LEADER`. */
   readonly code: string;
@@ -66,9 +66,11 @@ export function isSynodError(value: unknown): value is SynodError {
 }
 
 /**
- * Returns the error to pass on when a user's function has thrown. The effect `none` of one call in that function says
- * nothing about what it did before. So such an error is copied, with its class, fields and stack, but with the effect
- * `unknown` and not retryable. A {@link CallRefusedError} and all other values are returned as they are.
+ * Returns the error to pass on when a user's function has thrown. Suppose that the function makes two writes, and the
+ * second fails with the effect `none`. That effect is wrong for the function as a whole, because the first write
+ * happened. A SynodError with the effect `none` is therefore replaced by a copy that has the effect `unknown` and is
+ * not retryable. The copy keeps the class, the other fields and the stack. A {@link CallRefusedError} and all other
+ * values are returned unchanged.
  */
 export function withUnknownEffect(thrown: unknown): unknown {
   if (isCallRefusal(thrown) || !isSynodError(thrown) || thrown.effect !== 'none') return thrown;
@@ -84,10 +86,11 @@ export function withUnknownEffect(thrown: unknown): unknown {
 }
 
 /**
- * Thrown by the handler of a call to say that it has changed nothing. The caller gets its code, message and `retryable`,
- * with the effect `none`. Every other error of a handler has the effect `unknown`.
+ * The handler of a remote call throws this error to report that it has changed nothing. The caller gets the error's
+ * code, message and `retryable`, with the effect `none`. Every other error of a handler has the effect `unknown`.
  *
- * @remarks It speaks for the whole call, so do not throw it in a function that a handler may call after a change.
+ * @remarks This error tells the caller that the entire handler had no effect. So do not throw it from a helper function
+ * that may run after the handler has already changed something.
  *
  * @example
  * ```ts
@@ -113,7 +116,7 @@ export function isCallRefusal(value: unknown): value is CallRefusedError {
   try {
     return Object(value)[refusalBrand] === true;
   } catch {
-    // The value is a proxy.
+    // Reading a property can throw if the value is a Proxy.
     return false;
   }
 }
@@ -162,8 +165,6 @@ export class InvariantViolation extends SynodError {
  * Throws {@link InvariantViolation} when a condition is false. Also enabled in production.
  *
  * @param message - The condition as a requirement with "must", such as "a new term must be higher than the current term".
- * The error message is "invariant violated: " followed by this text.
- * @throws {@link InvariantViolation} when `condition` is false.
  */
 export function invariant(condition: boolean, message: string): asserts condition {
   if (!condition) throw new InvariantViolation(message);

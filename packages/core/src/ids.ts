@@ -16,8 +16,8 @@ export type NodeId = string;
  * A Raft term, or a Paxos ballot packed into one ordered number. 0 means "no term yet"; at most 2^53 - 1.
  *
  * @remarks A Paxos ballot is the pair (round, proposer) of Paxos Made Simple §2.2, compared by round first. It is
- * packed as `round * 1024 + ordinal`, where the ordinal is the proposer's {@link Member.ordinal}. So both engines
- * compare, store and send a single number.
+ * packed as `round * 1024 + ordinal`, where the ordinal is the proposer's member number ({@link Member.ordinal}). So
+ * both engines compare, store and send a single number.
  */
 export type Term = number;
 
@@ -31,8 +31,9 @@ export type LogIndex = number;
 export type Incarnation = string;
 
 /**
- * Identifies one history of a cluster, such as `1-9f2c41d07be3a658`: the number of recoveries that have led to it, and a
- * random part. Founding, restoring or recovering a cluster starts a new epoch. Nodes of two epochs never work together.
+ * Id that a cluster gets when it is founded, and that changes when it is restored from a backup or recovered from a
+ * lost quorum. Nodes with different epochs never work together, because their logs have different histories. An epoch
+ * consists of a recovery counter and a random part, such as `1-9f2c41d07be3a658`.
  */
 export type Epoch = string;
 

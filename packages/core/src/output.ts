@@ -4,7 +4,7 @@ import { describeStack, describeThrown } from './checks/describe-value.js';
 
 type Output = 'stdout' | 'stderr';
 
-/** The parts that are used. In a browser, there is no process, or a bundler provides some of it. */
+/** The parts of `process` that this file uses. In a browser, `process` is missing or is a bundler's partial shim. */
 declare const process:
   | (Partial<Record<Output, Record<'on' | 'off', (event: 'error', listener: () => void) => void>>> & {
       nextTick(callback: () => void): void;
@@ -32,8 +32,8 @@ export function emitWarning(
 }
 
 /**
- * Returns a function that runs a listener or background task, which has no caller to receive its errors. It never throws: the
- * first exception or rejection becomes a process warning.
+ * Wraps a listener or background task that has no caller to receive its errors. The wrapper never throws. It reports
+ * the task's first exception or rejection as a process warning, and ignores later ones.
  *
  * @param what - Names the task in the warning.
  */
@@ -62,7 +62,11 @@ export function printLine(line: string): void {
   ignoreWriteErrors('stdout');
 }
 
-/** The console handles only the first error of a stream. The listener does not stay, so the application gets its own errors. */
+/**
+ * Keeps an error of the preceding write from ending the process. `console` suppresses only the first error of a stream,
+ * so this adds an `error` listener. The listener is removed soon, so that it does not hide errors of the application's
+ * own writes.
+ */
 function ignoreWriteErrors(output: Output): void {
   if (typeof process !== 'object') return;
   const stream = process[output];
@@ -70,6 +74,7 @@ function ignoreWriteErrors(output: Output): void {
   stream?.off('error', ignore);
   stream?.on('error', ignore);
   const end = () => write === writes[output] && stream?.off('error', ignore);
-  // The error follows within some ticks, and this promise callback runs after all of them.
+  // A write error is emitted through a chain of `nextTick` callbacks. Remove the listener in a promise callback, which
+  // runs only after the `nextTick` queue is empty.
   if (stream !== undefined) process.nextTick(() => void Promise.resolve().then(end));
 }

@@ -67,15 +67,15 @@ export function nextBallot(above: Term, ordinal: Member['ordinal']): Term {
   return ballotOf(ordinalOf(above) < ordinal && round > 0 ? round : round + 1, ordinal);
 }
 
-/** Returns whether a value is a ballot: an integer with a round and an ordinal of at least 1. */
+/** Returns whether a value is a ballot: an integer whose round and ordinal are both at least 1. */
 export function isBallot(value: unknown): value is Term {
   if (typeof value !== 'number' || !Number.isSafeInteger(value) || value > ballotMax) return false;
   return value >= ordinals && value % ordinals !== 0;
 }
 
 /**
- * Returns whether a ballot from a peer is plausible: it is valid and in the lower half of the rounds. Normal operation
- * never reaches higher rounds, and accepting such a ballot could use up all ballots.
+ * Returns whether a ballot from a peer is plausible: it is valid and its round is at most `roundMax / 2`. Normal
+ * operation never reaches a higher round, and accepting one could leave no rounds for later elections.
  *
  * @param ballot - The ballot in the peer's message.
  */

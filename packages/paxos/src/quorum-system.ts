@@ -4,7 +4,7 @@
  * which runs for every value, can use small quorums, while phase 1, which runs only for a new proposer, uses large
  * ones.
  *
- * Every rule is reduced to one of three shapes, whose votes can be counted without building a set.
+ * Every rule is reduced to a `QuorumShape` for each phase, so that votes can be counted without listing all quorums.
  */
 
 import { InvalidArgumentError, majority, type NodeId, SynodError, type VoteResult } from '@synod/core';

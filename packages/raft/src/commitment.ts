@@ -1,6 +1,9 @@
 /**
  * Commits entries and passes them to the runtime (Raft §5.3, §5.4.2). A leader counts replicas only to commit entries
  * from its own term. No node applies an entry that is not durable on its own disk.
+ *
+ * When another leader overwrites a command that this node proposed, a copy on another node may still be committed.
+ * `state.replaced` holds these "replaced" proposals while this node waits for their outcome.
  */
 import { type Entry, InvariantViolation, type LogIndex } from '@synod/core';
 import { isApplying, refuseSuperseded, resolveReplaced } from '@synod/core/engine-parts';
@@ -42,7 +45,7 @@ export function commitThrough(state: RaftState, index: LogIndex): void {
 
 /** Passes entries that are committed and durable on this node to the runtime to be applied. */
 export function emitCommitted(state: RaftState): void {
-  // A damaged state machine applies no more entries; a snapshot will replace it.
+  // Wait while earlier entries are being applied, or while a damaged state machine waits for a snapshot to replace it.
   if (state.snapshotWanted || isApplying(state)) return;
   const through = Math.min(state.commitIndex, state.log.durableIndex);
   if (through <= state.emittedIndex) return;
@@ -56,8 +59,8 @@ export function emitCommitted(state: RaftState): void {
 }
 
 /**
- * Refuses the replaced proposals of terms before that of a committed entry. Terms never decrease along the log, so
- * these proposals cannot be committed at their later indexes.
+ * Refuses the replaced proposals whose term is lower than `committed.term`. They can no longer be committed: their
+ * indexes come after `committed`, and terms never decrease along the log.
  */
 function refuseReplacedBefore(state: RaftState, committed: Entry): void {
   for (const [index, { term, proposal }] of state.replaced) {
@@ -81,8 +84,9 @@ export function rememberDropped(state: RaftState, entries: readonly Entry[]): vo
 }
 
 /**
- * Reports an unknown outcome for a membership change whose entry was truncated. The entry that is later committed at
- * its index does not reveal the outcome, because another leader may complete the change by appending a new entry.
+ * Reports an unknown outcome for a membership change whose entry was truncated. Unlike a command, the change can
+ * succeed even if a different entry is committed at its index: another leader may complete the change by appending a
+ * new entry.
  */
 function refuseDroppedChange(state: RaftState, proposal: number, index: LogIndex): void {
   state.outbox.refuse({
@@ -94,8 +98,8 @@ function refuseDroppedChange(state: RaftState, proposal: number, index: LogIndex
 }
 
 /**
- * Reports an unknown outcome for a proposal of an earlier leadership that was truncated at the same index, because only
- * one proposal is remembered for each index. Another node may still commit it.
+ * Makes room at `index` in `state.replaced`, which holds only one proposal per index. If an older proposal is still
+ * waiting there, its outcome is reported as unknown, because another node may still commit it.
  */
 function refuseDroppedEarlier(state: RaftState, index: LogIndex): void {
   const earlier = state.replaced.get(index);

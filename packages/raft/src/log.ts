@@ -1,8 +1,8 @@
 /**
  * The in-memory log (Raft §5.3, §7): the entries after the discarded prefix, and the index up to which they are
- * durable. An entry counts as durable only when the save that last wrote its index is durable. The runtime confirms
- * each durable save with a receipt. The receipt of an earlier save says nothing about entries that have replaced the
- * saved ones.
+ * durable. The runtime writes changes to disk in batches ("saves"), and confirms each durable save with a receipt. If
+ * an entry is replaced while its save is in progress, that save's receipt does not count for the new entry. The new
+ * entry is durable only when its own save is confirmed.
  */
 
 import {
@@ -42,7 +42,7 @@ export class RaftLog {
   #saveSequence = 0;
   /** Upper bound on the size of the unsaved entries, in bytes. It is not reduced by a truncation or a partial save. */
   #unsavedBytes = 0;
-  /** The latest slice that reached the end of the log. */
+  /** Cache of the latest result of `slice` that reached the end of the log. */
   #lastSlice: LogSlice | undefined;
 
   /**
@@ -67,7 +67,7 @@ export class RaftLog {
     return this.#entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
   }
 
-  /** Exposes the private fields for writing or reading a checkpoint. */
+  /** Exposes the private fields for writing or reading a checkpoint (the engine's serialized state). */
   visitFields(visit: FieldVisitor): void {
     this.#discarded = visit(this.#discarded);
     this.#entries = visit(this.#entries);
@@ -119,8 +119,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns the highest index up to `from` whose term is at most `term`: the last position at which two logs can match.
-   * Uses a binary search, because terms never decrease along a log.
+   * Returns the highest index up to `from` whose term is at most `term`. If another log has `term` at index `from`, the
+   * two logs cannot match after the returned index. Uses a binary search, because terms never decrease along a log.
    */
   lastIndexWithTermAtMost(term: Term, from: LogIndex): LogIndex {
     let most = Math.min(from, this.lastIndex);
@@ -193,8 +193,8 @@ export class RaftLog {
   discardThrough(index: LogIndex): LogPosition | undefined {
     const term = this.termAt(index);
     if (term === undefined || index <= this.#discarded.index) return undefined;
-    // Remove the entries in place: an abandoned array in the old generation of the heap would keep all its entries
-    // alive. In a measurement, copying the array here halved the commit rate of a busy group.
+    // Remove the entries in place. After a copy, the old array would keep all its entries alive until the next major
+    // garbage collection. In a measurement, copying the array here halved the commit rate of a busy group.
     this.#entries.splice(0, index - this.#discarded.index);
     this.#discarded = { index, term };
     this.#discardThrough = this.#discarded;

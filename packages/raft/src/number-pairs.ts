@@ -14,7 +14,7 @@ export class NumberPairs {
   #oldest = 0;
   #length = 0;
 
-  /** Exposes the private fields for writing or reading a checkpoint. */
+  /** Exposes the private fields for writing or reading a checkpoint (the engine's serialized state). */
   visitFields(visit: FieldVisitor): void {
     this.#ring = visit(this.#ring);
     this.#oldest = visit(this.#oldest);

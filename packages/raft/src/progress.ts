@@ -21,11 +21,11 @@ export class Progress {
   nextIndex: LogIndex;
   /** Whether a probe was sent and not answered yet. */
   probeSent = false;
-  /** Bytes of the entries in that probe. */
+  /** Bytes of the entries in the unanswered probe. */
   probeBytes = 0;
   /** Commit index in the latest append that was sent. */
   sentCommit: LogIndex = 0;
-  /** Latest read round that the follower answered. */
+  /** Highest `Heartbeat.round` that the follower has answered. Used to confirm reads and leases. */
   answeredRound = 0;
   /** Whether the follower has responded since the last quorum check. */
   heard = true;
@@ -40,7 +40,7 @@ export class Progress {
   matchAtHeartbeat: LogIndex = 0;
   /** Whether a snapshot that the follower asked for is being sent, while replication continues. */
   sendingRequestedSnapshot = false;
-  /** Replication session. Answers of other sessions are ignored (see `AppendEntries.session`). */
+  /** Lets the leader ignore answers from before the follower was removed and re-added (see `AppendEntries.session`). */
   readonly session: number | undefined;
   /** Last index and bytes of each unanswered append, oldest first. */
   #inFlight = new NumberPairs();

@@ -36,7 +36,7 @@ export function changeMembership(state: RaftState, change: MembershipChange, pro
 
 function reasonToRefuse(state: RaftState, change: MembershipChange): Reason | undefined {
   if (state.role !== 'leader') return reasonNotLeader(state);
-  // Of the entries that a change appends, the joint membership is the largest.
+  // The size limit is checked on the joint membership, because it is the largest entry that a change appends.
   const joint = { ...change.target, outgoingVoters: votersOf(state.membership) };
   return (
     reasonConflict(state.memberships, change.ifMembershipIndex) ??
@@ -114,7 +114,7 @@ export function advanceChange(state: RaftState): void {
   if (state.memberships.latest.index > state.commitIndex) return;
   if (state.membership.outgoingVoters.length > 0) {
     if (state.log.termAt(state.commitIndex) !== state.term) return;
-    // Append nothing during a transfer: the target would fall behind. The next leader completes the change.
+    // Append nothing during a leadership transfer: its target would fall behind. The next leader completes the change.
     if (state.transfer !== undefined) return;
     const proposal = state.changeProposal;
     state.changeProposal = undefined;
@@ -125,7 +125,7 @@ export function advanceChange(state: RaftState): void {
   }
 }
 
-/** Stops replicating to removed nodes once their removal is committed and they were informed of it. */
+/** Stops replicating to removed nodes once their removal is committed. */
 export function stopReplicatingToRemoved(state: RaftState): void {
   if (state.progress.size <= state.peers.length || state.memberships.latest.index > state.commitIndex) return;
   state.progress.keep((id) => state.peers.includes(id));

@@ -45,7 +45,10 @@ export interface RaftState extends EngineState<RaftMessage> {
   votes: Map<NodeId, boolean>;
   /** The leader's replication state of each follower; empty on other nodes. */
   progress: Followers;
-  /** Number of replication sessions that this leader has started for members added since its election. */
+  /**
+   * Number of followers added since this leader's election. Each gets the next number as its `session`, which lets the
+   * leader ignore answers from before a follower was removed and added again.
+   */
   sessions: number;
   /** The proposal to answer when the current joint membership change completes. */
   changeProposal: ProposalId | undefined;
@@ -71,7 +74,7 @@ export function createState(options: RaftOptions): RaftState {
       'the newest snapshot must cover the discarded prefix of the log',
     );
     // A crash after saving a leader's snapshot, but before replacing the log, leaves the old log beside the new
-    // snapshot.
+    // snapshot. Finish replacing the log now.
     if (!log.matches(snapshot)) log.reset({ index: snapshot.index, term: snapshot.term });
   }
   const covered = snapshot?.index ?? 0;
@@ -86,7 +89,8 @@ export function createState(options: RaftOptions): RaftState {
   const { membership } = memberships.latest;
   const knownTerm = Math.max(hardState.term, log.lastTerm);
   const term = recovered.damage === undefined ? knownTerm : Math.max(knownTerm, recovered.damage.term) + 1;
-  // With `{ ...shared, more }`, Node.js 20 would give the state of each engine a hidden class of its own.
+  // Use `Object.assign` instead of a spread. With a spread, Node.js 20 gives each engine's state a different V8 hidden
+  // class, which slows down property access.
   const state: RaftState = Object.assign(shared, {
     settings,
     membership,
@@ -163,8 +167,8 @@ function passiveRole(state: RaftState): Role {
 
 /**
  * Whether this node may campaign. Every voter may campaign. A removed voter may also campaign until it knows that its
- * removal is committed. The removed voter might be the only node that has the membership entry and can commit it
- * (dissertation §4.2.2). Its own vote does not count then.
+ * removal is committed. It might be the only node that has the new membership entry, and so the only one that can win
+ * an election (dissertation §4.2.2). A removed voter does not count its own vote.
  */
 export function mayLead({ id, quorum, memberships, commitIndex }: RaftState): boolean {
   if (quorum.isVoter(id)) return true;
@@ -173,9 +177,8 @@ export function mayLead({ id, quorum, memberships, commitIndex }: RaftState): bo
 }
 
 /**
- * Returns whether a voter has reported a committed membership that excludes this node. If so, this node need not
- * campaign. If its log lacks that membership entry, the log is too old to win an election. If its log has the entry,
- * the node is not a voter.
+ * Returns whether a voter has reported a committed membership that excludes this node. If so, campaigning is pointless:
+ * either this node lacks that committed entry and cannot win, or it has the entry and is not a voter.
  */
 export function wasRemoved({ notMemberAt, memberships }: RaftState): boolean {
   return notMemberAt > 0 && notMemberAt >= memberships.latest.index;
@@ -277,7 +280,7 @@ export function setLeader(state: RaftState, leader: NodeId | undefined): void {
   }
 }
 
-/** Answers a follower's read request with a read barrier, or with `undefined` if this node cannot confirm one. */
+/** Answers a follower's read request with a read index, or with `undefined` if this node cannot confirm one. */
 export function answerFollower(state: RaftState, reader: FollowerReader, index: LogIndex | undefined): void {
   const { startNumber, request } = reader;
   state.outbox.send({

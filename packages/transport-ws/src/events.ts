@@ -7,9 +7,9 @@ export type RejectReason =
   | 'RATE_LIMITED_ADDRESS'
   /** All addresses together exceeded the rate `handshakesPerSecond`. */
   | 'RATE_LIMITED'
-  /** The connection was the oldest of `pendingHandshakesMax` unauthenticated connections when another one arrived. */
+  /** A new connection exceeded `pendingHandshakesMax`, so the oldest unauthenticated connection was closed. */
   | 'CROWDED_OUT'
-  /** The lookup, the connection and the handshake took longer than `handshakeTimeoutMs`. */
+  /** The DNS lookup, the connection and the handshake took longer than `handshakeTimeoutMs`. */
   | 'TIMED_OUT'
   /** The TLS handshake failed: no TLS, an old version, or no certificate signed by the cluster's authority. */
   | 'TLS_FAILED'
@@ -83,7 +83,7 @@ export type TransportEvent =
     }
   /** An incoming connection ended before it was up, for a reason other than a refusal. */
   | { readonly type: 'handshakeFailed'; readonly remote: string; readonly reason: string }
-  /** A peer sent bytes that are not a complete frame or not a batch; its connection was closed. */
+  /** A peer sent bytes that could not be decoded or that violate the protocol; its connection was closed. */
   | { readonly type: 'damaged'; readonly peer: NodeId; readonly reason: string }
   /**
    * A user-supplied function threw, rejected or returned an invalid value. `times` counts its failures since the last
@@ -98,8 +98,9 @@ export type TransportEvent =
       readonly times: number;
     }
   /**
-   * The handler of a call from `peer` threw `error`, or its result could not be sent. Not emitted for a
-   * `CallRefusedError` without a cause, or if the handler only stopped because of its signal.
+   * The handler of a call from `peer` threw `error`, or its result could not be sent. Two kinds of error are expected
+   * and emit no event: a `CallRefusedError` that has no `cause`, and the `reason` of the call's aborted signal, whether
+   * it is thrown itself or is the `cause` of the thrown error.
    */
   | {
       readonly type: 'handlerFailed';

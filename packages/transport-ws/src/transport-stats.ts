@@ -22,13 +22,13 @@ export interface TransportStats {
    * operating system or the network are not counted.
    */
   readonly payloadsLost: number;
-  /** Messages from peers that were not a complete frame or not a batch. Each of them closed its connection. */
+  /** Frames from peers that could not be decoded or violated the protocol. Each of them closed its connection. */
   readonly framesDamaged: number;
-  /** Payloads for which `send` returned `false`, by lane and reason. */
+  /** Payloads for which `send` returned `false`, by send queue (lane) and reason. */
   readonly dropped: Readonly<Record<Lane, Readonly<Record<DropReason, number>>>>;
-  /** Open connections that have not sent a valid hello yet. */
+  /** Open incoming connections that are not yet verified as coming from a peer. */
   readonly pendingHandshakes: number;
-  /** Connections that this node refused, by reason. Contains every reason. */
+  /** Connections that this node refused, by reason. Reasons that never occurred are listed with 0. */
   readonly refusals: Readonly<Record<RefusalReason, number>>;
   /** Number of times that a peer refused this node. */
   readonly refusedByPeers: number;

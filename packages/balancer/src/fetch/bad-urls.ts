@@ -1,6 +1,7 @@
 /**
- * Recognizes a URL that fails on servers that work, such as a report that always times out. Its failures would otherwise
- * eject those servers, above all one with a low weight, which gets more retries of that URL than other requests.
+ * Recognizes a URL that fails even on healthy servers, such as a report that always times out, so that its failures do
+ * not get those servers ejected. A server with a low weight is most at risk, because retries of that URL can make up
+ * most of its traffic.
  */
 
 /** Method and path of a request. The path may have a query. */
@@ -11,10 +12,10 @@ export interface RequestLine {
 
 /** Number of failing URLs that are remembered. */
 const urlsMax = 200;
-/** Time for which an answer shows that a server works. */
+/** How long a server counts as working after it has answered a request. */
 const worksMs = 30_000;
 
-/** Decides whether a failure is put down to the URL instead of the server. */
+/** Decides whether to blame a failure on the URL instead of the server. */
 export class BadUrls {
   /** For each URL that has not been answered since it failed: the time of its first failure on each server. */
   readonly #failures = new Map<string, Map<string, number>>();
@@ -28,7 +29,11 @@ export class BadUrls {
     this.#answeredAtMs.set(id, nowMs);
   }
 
-  /** Records a failure. Returns whether the URL has also failed on another server, which has since answered other URLs. */
+  /**
+   * Records a failure, and returns whether the URL is to blame. That is the case if the URL has also failed on another
+   * server that is known to work. That server must have answered a different URL after the failure, and the answer must
+   * be less than `worksMs` old.
+   */
   failed(id: string, request: RequestLine, nowMs: number): boolean {
     const verdicts = urlsOf(request).map((url) => this.#failedAt(url, id, nowMs));
     return verdicts.includes(true);
@@ -54,7 +59,10 @@ export class BadUrls {
   }
 }
 
-/** Returns the URL with its query and with any query, because a path can fail with one query or with all. */
+/**
+ * Returns the two keys under which a request is tracked, such as `GET /a?x=1` and `GET /a?*`, because a path can fail
+ * for one query or for all queries.
+ */
 function urlsOf({ method, path }: RequestLine): readonly string[] {
   const url = `${method} ${path}`;
   return [url, url.replace(/\?.*|$/, '?*')];

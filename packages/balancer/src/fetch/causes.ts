@@ -37,7 +37,10 @@ export function hasTimedOut(error: unknown): boolean {
   return isTimeout(error) || timeoutCodes.test(codeOf(error) ?? '');
 }
 
-/** Returns the status with which a proxy has refused a tunnel. Undici reports that as an abort, with only this message. */
+/**
+ * Returns the HTTP status with which a proxy has refused a `CONNECT` tunnel. Undici reports the refusal as an abort,
+ * and gives the status only in the error's message.
+ */
 export function proxyStatusOf(error: unknown): string | undefined {
   for (const { message } of causesOf(error)) {
     const status = /^Proxy response \((\d{3})\)/.exec(String(message))?.[1];
@@ -52,7 +55,10 @@ function codeOf(error: unknown): string | undefined {
   return undefined;
 }
 
-/** Yields an error and its first causes. An `AggregateError` has one error for each address of a name. */
+/**
+ * Yields an error and its chain of causes, five levels in all. For an `AggregateError`, which has one error for each
+ * address of a host name, follows the first error.
+ */
 function* causesOf(error: unknown): Generator<{ readonly code?: unknown; readonly message?: unknown }> {
   let at = Object(error);
   for (let depth = 0; depth < 5; depth++) {

@@ -1,13 +1,14 @@
 /**
- * The addresses behind the host name of a server.
+ * Resolves the host name of a server, so that requests can be balanced over its IP addresses.
  *
- * A dispatcher does not reveal whether it is a proxy or a mock, or has its own lookup. Each of these needs the name. So
- * a dispatcher gets the name until it has been seen to connect to one of the name's addresses. Browsers and mocks never
- * report a connection, and so cause no lookup.
+ * Node's `fetch` sends requests through an undici dispatcher. Some dispatchers need the host name and must not be given
+ * an address: proxies, mocks, and those with their own DNS lookup. Not all can be recognized in advance. So requests
+ * use the name until their dispatcher has been seen to connect directly to one of the name's addresses. Browsers and
+ * mocks never report a connection, so with them this module does no DNS lookup.
  */
 import { deferred } from '@synod/core/toolkit';
 
-/** Age from which the next request renews the addresses. The system's resolver does not report a TTL. */
+/** Once the addresses are this old, the next request starts a new lookup. The system's resolver reports no TTL. */
 export const refreshMs = 5000;
 /** Minimum time between lookups that failed requests cause. */
 const recheckMs = 1000;
@@ -24,16 +25,20 @@ interface SentHeaders {
 export class HostName {
   /** Value of the header `Host`. */
   readonly host: string;
-  /** The origin with each address instead of the name. Empty while the name has only ever had one address, and DNS has not failed. */
+  /**
+   * One origin per IP address, such as `http://10.0.0.1:8080`. While the list is empty, requests use the name. It stays
+   * empty if there is nothing to balance: lookups succeed, and find only the address that is already in use (ignoring
+   * addresses of the other IP family).
+   */
   origins: readonly string[] = [];
-  /** While a lookup is running: resolves when it has ended or is late. */
+  /** Set while a lookup is running. Resolves when the lookup ends, or after `waitMsMax`. */
   waiting: Promise<void> | undefined;
   readonly #url: URL;
   readonly #bypassesProxy: boolean;
   readonly #onChange: () => void;
   /** The dispatchers that connect to the addresses of the name. */
   readonly #direct = new WeakSet<object>();
-  /** The address to which the first of them has connected. */
+  /** The address to which the first dispatcher in `#direct` has connected. */
   #peer: string | undefined;
   #addresses: readonly string[] = [];
   #isDnsFailing = false;
@@ -49,9 +54,12 @@ export class HostName {
     this.#onChange = onChange;
   }
 
-  /** Returns whether a dispatcher that connects to the name directly might send its addresses to a proxy. */
+  /**
+   * Returns whether a dispatcher might use a proxy if it is given an IP address instead of the name. That can happen
+   * if `NO_PROXY` lists the name but not its addresses.
+   */
   mayProxyAddresses(dispatcher: object): boolean {
-    // Interceptors and wrappers hide the class.
+    // Interceptors and wrappers hide the class, so anything but a plain `Agent` may be an `EnvHttpProxyAgent`.
     const type = dispatcher.constructor?.name;
     return type === 'EnvHttpProxyAgent' || (type !== 'Agent' && this.#bypassesProxy);
   }
@@ -85,7 +93,10 @@ export class HostName {
     this.refresh(nowMs);
   }
 
-  /** Returns the address to which undici writes a request for this origin, before the next microtask. */
+  /**
+   * Returns the remote address of the socket to which undici is about to write a request for this origin. Returns
+   * `undefined` if undici does not write it before the next microtask.
+   */
   async #nextPeer(): Promise<string | undefined> {
     const { origin, port, protocol } = this.#url;
     const ownPort = Number(port || (protocol === 'https:' ? 443 : 80));
@@ -109,7 +120,7 @@ export class HostName {
     const { promise, end } = limitedWait();
     this.waiting = promise;
     this.#lookup = this.#readAddresses()
-      // The strategy can refuse a set, which then stays as it is.
+      // `#onChange` throws if the balancer's strategy refuses the new endpoints. The balancer then keeps the old ones.
       .catch(() => {})
       .finally(() => {
         this.#lookup = undefined;
@@ -129,7 +140,7 @@ export class HostName {
   #publish(): void {
     const peer = this.#peer;
     if (peer === undefined) return;
-    // Only the family that is known to work. Otherwise a server with both would also count twice.
+    // Prefer the IP family of `peer`, which is known to work. Using both would count a dual-stack server twice.
     const ofFamily = this.#addresses.filter((address) => address.includes(':') === peer.includes(':'));
     const addresses = ofFamily.length > 0 ? ofFamily : this.#addresses;
     if (this.origins.length === 0 && addresses.join() === peer && !this.#isDnsFailing) return;

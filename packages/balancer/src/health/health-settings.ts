@@ -9,13 +9,14 @@ export interface EjectionOptions {
   /** Failures in a row after which an endpoint is ejected immediately; `false` to disable this rule. Default 5. */
   readonly consecutiveFailures?: number | false | undefined;
   /**
-   * Ejects endpoints whose success rate is far below the mean; `false` to disable this rule. Default: 1.9 standard
-   * deviations, 5 endpoints, 100 requests.
+   * Ejects endpoints whose success rate is far below the mean; `false` to disable this rule. Default: more than 1.9
+   * standard deviations below the mean, provided that at least 5 endpoints had 100 requests each in the interval.
    */
   readonly successRate?: SuccessRateOptions | false | undefined;
   /**
-   * Interval, in milliseconds, at which success rates are evaluated. Each interval in which an endpoint has no failure
-   * halves the duration from which its next ejection grows. Default 10,000.
+   * Interval, in milliseconds, at which success rates are evaluated. It also sets how fast past ejections are
+   * forgotten: repeated ejections of an endpoint get longer. Once the endpoint has recovered, each interval without a
+   * failure roughly halves the length of its next ejection, down to `ejectionMs`. Default 10,000.
    */
   readonly intervalMs?: number | undefined;
   /**
@@ -57,9 +58,11 @@ export interface EndpointHealthOptions {
    * Panic mode starts when the fraction of healthy endpoints falls below this value, from 0 to 1. At that point either
    * the health information is wrong, or the remaining endpoints would fail under the whole load.
    *
-   * If this option or `whenInPanic` is set, endpoints that are marked unhealthy are picked only in panic mode; so with 0
-   * they are never picked. Default: 0.5 if `whenInPanic` is set, as in Envoy. Otherwise there is no panic mode, and
-   * marked endpoints are a last resort, like ejected ones.
+   * Panic mode is off unless you set this option or `whenInPanic`. If you set only `whenInPanic`, this option defaults
+   * to 0.5, as in Envoy.
+   *
+   * Endpoints that are marked unhealthy normally serve as a last resort. Setting either option turns that off, so that
+   * they can be picked only in panic mode. To never pick them, set `panicShare: 0`.
    */
   readonly panicShare?: number | undefined;
   /** What to do in panic mode. `useAll` (default) treats all endpoints as healthy, and `useNone` picks no endpoint. */
@@ -79,7 +82,7 @@ export type HealthEvent =
       readonly nowMs: number;
       /** Rule that caused the ejection. */
       readonly reason: 'consecutiveFailures' | 'successRate' | 'trialFailed';
-      /** Duration in milliseconds. The endpoint returns at the latest at the first pick after this time. */
+      /** Duration in milliseconds. The endpoint returns at the first pick after this time, at the latest. */
       readonly forMs: number;
     }
   | { readonly type: 'returned'; readonly id: string; readonly nowMs: number }

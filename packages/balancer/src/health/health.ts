@@ -1,6 +1,6 @@
 /**
  * Interface between a balancer and the health policy of its endpoints. Ejection, slow start, panic mode and circuit
- * breakers are implemented behind this interface.
+ * breakers are implemented behind this interface. Each endpoint is identified by a small integer, its slot.
  */
 
 import type { Slot } from '../endpoint.js';
@@ -56,15 +56,15 @@ export interface Health {
   advance(nowMs: number): void;
 
   /**
-   * Returns the ids of endpoints that may be picked but are likely to fail. A request that excludes endpoints, such as a
-   * retry, goes to them only if no other endpoint is left.
+   * Returns the ids of endpoints that may be picked but are likely to fail. A retry goes to them only if no other
+   * endpoint is left. Any request that excludes endpoints counts as a retry.
    */
   suspects?(): readonly string[];
 
   /**
-   * Chooses the endpoint for a request that no endpoint with a share above 0 can take.
+   * Chooses a fallback endpoint. Called when none of the endpoints with a share above 0 can take a request.
    *
-   * @param candidates - Endpoints with the share 0 that are neither drained nor excluded by the request.
+   * @param candidates - Endpoints with the share 0, except those that have the weight 0 or that the request excludes.
    * @returns One of the candidates; `undefined` to fail the request.
    */
   lastResort?(candidates: readonly Slot[]): Slot | undefined;
@@ -72,14 +72,14 @@ export interface Health {
   /** Called when a request is sent to an endpoint. */
   picked?(slot: Slot, nowMs: number): void;
 
-  /** Called when an answer has begun, if the caller reports that. {@link Health.ended} follows, possibly much later. */
+  /** Called by `Balancer.answered` when a response begins. {@link Health.ended} follows, possibly much later. */
   answered?(slot: Slot): void;
 
   /**
    * Called when a request has ended, unless its endpoint has left the set.
    *
    * @param latencyMs - Duration of the request in milliseconds, 0 or more.
-   * @param pick - The request. If it `isAnswered`, a failure means that the answer broke off.
+   * @param pick - The request. If `pick.isAnswered` is true, a failure means that the response began but broke off.
    */
   ended?(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number, pick: Pick): void;
 

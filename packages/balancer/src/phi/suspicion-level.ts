@@ -35,7 +35,8 @@ const seriesTerms = 45;
 const fractionTerms = 60;
 
 /**
- * Number of terms in the Taylor series of e^r. For |r| up to ln 2 / 2, r^16 / 16! is below one unit in the last place.
+ * Number of terms of the Taylor series in `portableExponential`. The argument of the series is within ±ln(2) / 2, so
+ * further terms are too small to change a double.
  */
 const exponentialTerms = 16;
 
@@ -90,8 +91,8 @@ function centralArea(y: number): number {
 
 /**
  * Returns e to the given power. Like `naturalLogarithm`, it uses only operations that ECMAScript specifies exactly, so
- * the result is the same on every JavaScript engine. With x = -k ln 2 + r and |r| up to ln 2 / 2, e^r is computed by
- * its Taylor series and then halved k times, which is exact.
+ * the result is the same on every JavaScript engine. It splits `power` into r - k ln(2), where k is an integer and |r|
+ * ≤ ln(2) / 2. It then computes e^r by a Taylor series, and halves the result k times.
  *
  * @param power - The exponent, at most 0.
  * @returns The result with a relative error below 1e-12; 0 where it would be a subnormal number.

@@ -1,6 +1,7 @@
 /**
- * The default strategy: weighted round robin that adapts to errors, latency and load. The comparison with one random
- * endpoint is the power of two choices (Mitzenmacher, 2001).
+ * The default strategy: weighted round robin that adapts to errors, latency and load. If the endpoint whose turn it is
+ * has requests in flight, it is compared with one random endpoint, and may pass its turn to that endpoint ("the power
+ * of two choices", Mitzenmacher, 2001).
  */
 import type { Random } from '@synod/core';
 import { parseKnown } from '@synod/core/toolkit';
@@ -19,13 +20,13 @@ interface Entry extends TurnEntry {
   readonly slot: Slot;
   readonly errors: ErrorScore;
   readonly latency: LatencyScore;
-  /** Weight in the view, times the factor for latency. */
+  /** The endpoint's weight with the penalty for high latency, but without the penalty for errors. */
   weightBeforeErrors: number;
-  /** The same while the endpoint has no recent error, otherwise 0. */
+  /** Equals `weightBeforeErrors`, but is 0 while the endpoint has a recent error. */
   workingWeight: number;
-  /** Turns passed on minus turns taken over, within ± {@link owedMax}. */
+  /** Turns that this endpoint has passed to others, minus turns taken from them, within ± {@link owedMax}. */
   owed: number;
-  /** Turns in a row that it has passed on. */
+  /** Number of consecutive turns that this endpoint has passed to others. */
   passes: number;
   /** Requests in a row that did not succeed, up to {@link missesMax}. */
   misses: number;
@@ -33,7 +34,7 @@ interface Entry extends TurnEntry {
 
 const owedMax = 16;
 const missesMax = 3;
-/** Turns in a row that an endpoint passes on only because it is slow. */
+/** After a slow endpoint has passed this many turns in a row, its load is judged without the latency penalty. */
 const passesMax = 3;
 
 /**
@@ -94,7 +95,8 @@ export class AdaptiveRoundRobin implements Strategy {
     const due = this.#queue.next();
     if (due === undefined) return noSlot;
     const isBusy = view.inFlight(due.slot) > 0;
-    // With regular turns, an endpoint could keep getting the one bad or long request of a repeating sequence.
+    // Add jitter to the next turn of a busy, failing or penalized endpoint. If every third request is bad or slow, for
+    // example, a strict rotation among three endpoints would send all of those requests to the same endpoint.
     if (isBusy || due.misses > 0 || due.weight < view.weight(due.slot))
       this.#queue.schedule(due, 0.5 + this.#random.float());
     const other = isBusy ? this.#drawOther(due) : undefined;
@@ -127,7 +129,7 @@ export class AdaptiveRoundRobin implements Strategy {
       if (!pick.isAnswered) entry.errors.succeeded();
       entry.latency.succeeded(latencyMs);
     } else {
-      // The running sum keeps a rounding error when no endpoint is left in it.
+      // Compare with a tolerance: rounding errors can leave `#workingWeight` just above 0 when no endpoint works.
       const othersWork = this.#workingWeight > this.#totalWeight * 1e-9;
       const others = othersWork ? this.#workingWeight : this.#totalWeight - entry.weightBeforeErrors;
       entry.errors.failed(others > 0 ? Math.max(1, this.#totalWeight / others - 1) : 1, othersWork);
@@ -137,7 +139,7 @@ export class AdaptiveRoundRobin implements Strategy {
 
   /** {@inheritDoc Strategy.explain} */
   explain(): ReadonlyMap<Slot, Explanation> {
-    // An endpoint without competitors gets all requests, whatever its scores.
+    // If only one endpoint is usable, it gets all requests regardless of its scores, so there is nothing to explain.
     const usable = this.#view?.slots.filter((slot) => this.#view?.weight(slot) !== 0);
     if (usable?.length === 1) return new Map();
     return explainEach(this.#view, (view, slot) => {
@@ -164,7 +166,7 @@ export class AdaptiveRoundRobin implements Strategy {
     };
   }
 
-  /** Draws an endpoint by weight, so that retries use up no turns. */
+  /** Makes a weighted random choice instead of using the queue, so that a retry does not use up an endpoint's turn. */
   #chooseForRetry(view: EndpointView): Slot {
     let chosen = noSlot;
     let total = 0;
@@ -202,7 +204,7 @@ export class AdaptiveRoundRobin implements Strategy {
     } else if (entry.place >= 0) {
       this.#queue.setWeight(entry, weight * entry.errors.factor);
     } else {
-      // An endpoint that returns from an ejection gets its trial in the next round.
+      // Lift the error penalty, so that an endpoint that returns from an ejection is tried again within one round.
       entry.errors.reset();
       // The random start keeps clients from all picking the same endpoints at the same time.
       this.#queue.add(entry, weight, this.#random.float());
@@ -210,16 +212,18 @@ export class AdaptiveRoundRobin implements Strategy {
   }
 }
 
-/** Returns whether another endpoint takes the turn of the one that is due. */
+/** Returns whether `other` should get the request instead of `due`, the endpoint whose turn it is. */
 function takesTurn(view: EndpointView, other: Entry, due: Entry): boolean {
-  // An endpoint that rejects requests at once is never busy, and must not attract more of them.
+  // Do not pass the turn to an endpoint that fails more: it may look idle only because it rejects requests at once.
   if (other.misses > due.misses) return false;
   if (due.errors.isWorking && !other.errors.isWorking) return false;
-  // By its reduced weight, an endpoint with an open stream would pass on every turn, and could never show a repair.
+  // After `passesMax` passes, use the weight without the latency penalty. With the penalty, one long-lived stream would
+  // make the endpoint look overloaded at every turn, so it would get no request to show that it is fast again.
   const weight = due.passes < passesMax ? due.weightBeforeErrors : view.weight(due.slot);
   const load = view.inFlight(due.slot) / weight;
   const inFlight = view.inFlight(other.slot);
-  // Without the repayment, a light endpoint would lose turns whenever it has a single request in flight.
+  // If `other` is owed more turns than `due`, help it win them back: leave the new request (the `+ 1` below) out of its
+  // load. For an endpoint with a low weight, that one request is a large load, so it would rarely get a turn back.
   if (other.owed > 0 && other.owed > due.owed) return inFlight / other.weight < load;
   return (inFlight + 1) / other.weight <= load;
 }

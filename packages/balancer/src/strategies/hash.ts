@@ -1,7 +1,7 @@
 /**
  * Hash functions for the strategies that map keys to endpoints: MurmurHash3 (Austin Appleby, 2011, public domain), 32
- * bits, seeded. Text is hashed as UTF-16 code units, two bytes each, little-endian. A number is hashed separately and
- * never appended to text, because "a1" followed by 1 would then equal "a" followed by 11. Hashes are signed, because V8
+ * bits, seeded. Text is hashed as UTF-16 code units, two bytes each, little-endian. To hash a text together with a
+ * number, the two are not concatenated, because ("a1", 1) and ("a", 11) would collide. Hashes are signed, because V8
  * allocates unsigned numbers above 2^31 on the heap.
  */
 

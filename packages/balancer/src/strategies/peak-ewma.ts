@@ -1,6 +1,7 @@
 /**
- * Peak EWMA: picks the endpoint with the lowest expected latency among a few random ones. The randomness keeps
- * independent clients from all picking the same endpoint (Mitzenmacher, "The Power of Two Choices", 2001).
+ * Peak EWMA: picks the endpoint with the lowest expected latency among a few random ones. The estimate is based on the
+ * endpoint's cost, an exponentially weighted moving average (EWMA) of its latencies. The randomness keeps independent
+ * clients from all picking the same endpoint (Mitzenmacher, "The Power of Two Choices", 2001).
  */
 import type { Random } from '@synod/core';
 import { parseInteger, parseKnown, parseNumber } from '@synod/core/toolkit';
@@ -26,8 +27,8 @@ export interface PeakEwmaOptions {
   readonly decayMs?: number | undefined;
   /**
    * Minimum latency attributed to a failed request, in milliseconds, 0 or more. It prevents an endpoint that fails fast
-   * from looking fast. While other requests succeed, failures are forgotten after a few seconds, so that a repair is
-   * noticed. Default 10,000.
+   * from looking fast. While other requests succeed, failures are forgotten after a few seconds, so that an endpoint
+   * that has recovered is tried again. Default 10,000.
    */
   readonly failureMs?: number | undefined;
 }
@@ -40,7 +41,7 @@ const drawsMax = 8;
 
 /** Cost of an endpoint that has a request in flight but has never answered, in milliseconds: more than any latency. */
 const unknownCostMs = 1e15;
-/** Least cost of an endpoint that has answered. The cost 0 stands for one that has not. */
+/** Minimum cost of an endpoint that has answered. It is above 0, because a cost of 0 means "has never answered". */
 const costMsMin = 1e-3;
 
 /**
@@ -55,7 +56,7 @@ export class PeakEwma implements Strategy {
   readonly name = 'peak EWMA';
   readonly #random: Random;
   readonly #choices: number;
-  /** Slots drawn for the current pick, followed by those left over from earlier picks. */
+  /** Slots drawn for the current pick. The array is reused, so it may end with stale slots from earlier picks. */
   readonly #drawn: Slot[] = [];
   #view: EndpointView | undefined;
   readonly #decayMs: number;
@@ -63,7 +64,7 @@ export class PeakEwma implements Strategy {
   #costsMs: Float64Array = new Float64Array(0);
   #stampsMs: Float64Array = new Float64Array(0);
   readonly #period = new PenaltyPeriod();
-  /** The endpoints that have failed in the current period. */
+  /** The endpoints that have failed in the current `#period`. Their costs are reset when the period ends. */
   readonly #penalized = new Set<Slot>();
   /** Latency of the latest success of any endpoint. */
   #latestLatencyMs = costMsMin;
@@ -106,7 +107,8 @@ export class PeakEwma implements Strategy {
 
   /** {@inheritDoc Strategy.answered} */
   answered(slot: Slot): void {
-    // If the first answer is a stream, the endpoint would otherwise get no other request until it ends.
+    // Give a new endpoint an estimated cost as soon as its first answer begins. If that answer is a long stream, the
+    // endpoint would otherwise be rated at `unknownCostMs`, and be avoided, until the stream ends.
     if (this.#costsMs[slot] === 0) this.#costsMs[slot] = this.#latestLatencyMs;
     this.#countSuccess(slot, this.#stampsMs[slot] ?? 0);
   }
@@ -140,7 +142,7 @@ export class PeakEwma implements Strategy {
     });
   }
 
-  /** Returns cost × (a + 1) / w. */
+  /** Returns cost × (requests in flight + 1) / weight. */
   protected load(view: EndpointView, slot: Slot, nowMs: number): number {
     // As in Finagle, each read of the cost adds a sample of 0, so that the cost of an endpoint without
     // requests decays.
@@ -178,10 +180,12 @@ export class PeakEwma implements Strategy {
     if (!isAnswered) this.#countSuccess(slot, nowMs);
   }
 
-  /** Ends the penalties when their period is over. */
+  /** Records a success. If it ends the penalty period, resets the costs of the endpoints that failed in the period. */
   #countSuccess(slot: Slot, nowMs: number): void {
     if (!this.#period.succeeded(this.#latestLatencyMs, nowMs)) return;
-    // While no request ends, the costs of the others decay far below the latest latency.
+    // Give the penalized endpoints a cost at which they are picked again. The mean latency can be too high for that,
+    // because the costs of healthy endpoints decay towards 0 between answers. So cap the new cost at that of the
+    // endpoint that has just answered.
     const costMs = Math.min(this.#period.meanLatencyMs, this.#costAfter(slot, 0, nowMs));
     for (const each of this.#penalized) this.#costsMs[each] = costMs;
     this.#penalized.clear();

@@ -1,16 +1,20 @@
 /**
- * Limits how long `LeastRequest` and `PeakEwma` remember failures. They send nothing to an endpoint with a penalty, so
- * they notice its repair only when the penalty ends.
+ * Limits how long `LeastRequest` and `PeakEwma` remember failures. These strategies penalize an endpoint that has
+ * failed. It then gets few requests or none, so its recovery may go unnoticed until the penalty ends.
  */
 
-/** A period lasts for all three of these, so that finding a broken endpoint again costs few of the requests at any load. */
+/**
+ * A penalty period lasts at least `periodMsMin`, and at least `meanLatenciesMin` times the mean latency. It must also
+ * include `successesMin` successful requests. After each period, some requests go to endpoints that are still broken.
+ * The minimums keep those requests a small fraction of the traffic at any load.
+ */
 const periodMsMin = 3000;
 const successesMin = 50;
 const meanLatenciesMin = 30;
 
 /**
- * The time from a failure until the penalties of all endpoints end. They end together, because where some requests fail
- * everywhere, the first endpoint without a penalty would get all requests.
+ * The time from a failure until the penalties of all endpoints end. The penalties end together because bad requests can
+ * get every endpoint penalized. If one penalty then ended first, that endpoint would get all the traffic.
  */
 export class PenaltyPeriod {
   #startedAtMs: number | undefined;

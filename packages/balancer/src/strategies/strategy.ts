@@ -7,8 +7,8 @@ import type { EndpointView } from '../slot-table.js';
 
 /**
  * Chooses among endpoints. Each instance is used by a single balancer. A strategy keeps its state by {@link Slot} and
- * reads weights, availability and requests in flight from its view. Endpoints that are ejected or excluded simply have
- * the weight 0 in the view.
+ * reads weights, availability and requests in flight from an `EndpointView`, which `update` receives. Endpoints that
+ * are ejected or excluded simply have the weight 0 in the view.
  */
 export interface Strategy {
   /** Name for error messages. */
@@ -45,7 +45,10 @@ export interface Strategy {
    */
   picked?(slot: Slot, nowMs: number): void;
 
-  /** Called when a good answer has begun, if the caller reports that. {@link Strategy.ended} follows, possibly much later. */
+  /**
+   * Called when the caller reports with `Balancer.answered` that a successful response has begun.
+   * {@link Strategy.ended} follows, possibly much later.
+   */
   answered?(slot: Slot): void;
 
   /**
@@ -56,8 +59,8 @@ export interface Strategy {
   ended?(slot: Slot, result: Outcome['result'], latencyMs: number, nowMs: number, pick: Pick): void;
 
   /**
-   * Explains, for `Balancer.status()`, the endpoints whose traffic does not simply follow their weight in the view. Must
-   * not affect later picks.
+   * Returns an explanation for each endpoint whose traffic is not simply proportional to `view.weight(slot)`.
+   * `Balancer.status()` shows these explanations. Must not affect later picks.
    */
   explain?(nowMs: number): ReadonlyMap<Slot, Explanation>;
 }

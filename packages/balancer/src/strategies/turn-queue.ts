@@ -1,6 +1,6 @@
 /**
  * Weighted round robin in O(log n), by stride scheduling (Waldspurger and Weihl, 1995): the turns of an entry are
- * 1 / weight apart in virtual time, and a binary heap yields the earliest.
+ * 1 / weight apart in virtual time. This distance is the entry's stride. A binary heap yields the earliest turn.
  */
 
 /** An entry of a {@link TurnQueue}. Only the queue changes these fields. */
@@ -13,7 +13,7 @@ export interface TurnEntry {
   place: number;
 }
 
-/** Virtual time restarts at 0 after this many strides, because a stride would otherwise be lost to rounding. */
+/** Virtual time restarts at 0 after this many strides, because adding a stride to a large time loses precision. */
 const stridesMax = 2 ** 20;
 
 /** Gives turns to entries in proportion to their weights. */
@@ -38,7 +38,7 @@ export class TurnQueue<Entry extends TurnEntry> {
     this.schedule(entry, wait);
   }
 
-  /** Changes the weight of an entry in the queue. The fraction of its stride that it has waited is kept. */
+  /** Changes the weight of an entry in the queue. An entry that was halfway to its next turn remains halfway. */
   setWeight(entry: Entry, weight: number): void {
     if (weight === entry.weight) return;
     const wait = (entry.dueAt - this.#now) * entry.weight;

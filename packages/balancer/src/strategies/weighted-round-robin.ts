@@ -14,8 +14,8 @@ import type { Strategy } from './strategy.js';
 export type SmoothWeightedRoundRobinOptions = RoundRobinOptions;
 
 /**
- * Maximum number of turns that a random start skips. It is high enough to desynchronize clients, and it bounds the cost
- * for large sets.
+ * Each client starts by skipping a random number of turns, so that clients do not all pick the same endpoints at the
+ * same time. This limit on that number bounds the cost for large sets.
  */
 const skippedMax = 128;
 
@@ -25,8 +25,8 @@ const skippedMax = 128;
  *
  * @remarks
  * With integer weights whose sum is W, and while the set and its health do not change, each endpoint gets exactly w of
- * any W consecutive picks. The cycle is that of nginx. In sets of up to nine endpoints, each is always less than 1.5
- * picks away from its share, counted from the beginning of the cycle. A pick visits all endpoints.
+ * any W consecutive picks. The picks repeat in the same cycle as in nginx. With up to nine endpoints, an endpoint's
+ * number of picks since the start of the cycle differs from its exact share by less than 1.5. A pick takes O(n).
  *
  * @example
  * ```ts

@@ -168,7 +168,7 @@ export function parseNumber(value: unknown, subject: string, least: number, most
 }
 
 /**
- * Checks a timeout in milliseconds. It may have a fraction, as a deadline minus the current time has.
+ * Checks a timeout in milliseconds. Fractions are allowed, because a deadline minus the current time often has one.
  *
  * @param subject - Name of the value, for the message.
  * @returns The value rounded up: 1 to 2^31 - 1.
@@ -195,7 +195,7 @@ function typedArrayNameOf(value: unknown): unknown {
 /**
  * Checks that an object has only known keys, so that a misspelled option is not ignored.
  *
- * @param subject - Its name in the error.
+ * @param subject - Name of the object, for the message.
  * @param names - The allowed keys.
  * @throws {@link InvalidArgumentError} when it is not an object or has an unknown key. The message names the nearest
  * known key.
@@ -213,16 +213,19 @@ export function parseKnown<Options extends object>(
       `${describeValue(name)} in ${subject} is not known: ${advice} ${names.join(', ')}`,
     );
   }
-  // It has no keys of its own, so it would be ignored.
+  // Catch an AbortSignal that was passed in place of the options. It has no keys of its own, so it passes the check
+  // above and would be silently ignored.
   if ('throwIfAborted' in options)
     throw new InvalidArgumentError(`${subject} is an AbortSignal: pass it as { signal }`);
   return options;
 }
 
 /**
- * Returns the known name that was probably meant: the one with the fewest edits, whatever the case of the letters.
+ * Returns the entry of `names` that was probably meant by `name`: the similar name with the smallest edit distance,
+ * ignoring case. A known name is similar if the distance is at most half its length. It is also similar if one of the
+ * two names contains the other and both have at least three characters.
  *
- * @returns `undefined` if every name needs more edits than half its length, and none contains `name` or is part of it.
+ * @returns `undefined` if no known name is similar.
  */
 export function nearestName(name: string, names: readonly string[]): string | undefined {
   const given = name.slice(0, 100).toLowerCase();

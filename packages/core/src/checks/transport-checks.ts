@@ -1,7 +1,4 @@
-/**
- * Checks that every transport makes: of the arguments of a payload before it is queued, and of the results of its
- * handler.
- */
+/** Checks that all transports share. They cover the arguments of `send` and the results of the user's handler. */
 
 import type {
   HelloRefusal,
@@ -17,7 +14,7 @@ import { parseBytes, parseFunctions } from './arguments.js';
 import type { CallbackGuard } from './callback-guard.js';
 import { describeThrown, describeValue, hideCredentials } from './describe-value.js';
 
-/** All reasons to refuse a hello. */
+/** All reasons to refuse a hello, the first message that a peer sends on a connection. */
 export const helloRefusalCodes: readonly HelloRefusalCode[] = [
   'VERSION_MISMATCH',
   'WRONG_CLUSTER',
@@ -32,11 +29,11 @@ export const helloRefusalCodes: readonly HelloRefusalCode[] = [
   'MALFORMED',
 ];
 
-/** All lanes, from the highest priority to the lowest. */
+/** All lanes (priority classes of payloads), from the highest priority to the lowest. */
 export const lanes: readonly Lane[] = ['protocol', 'log', 'request', 'snapshot'];
 
 /**
- * Checks that `peers` is a record whose keys are node ids. The form of an address depends on the transport, which checks it.
+ * Checks that `peers` is a record whose keys are node ids. Each transport checks the addresses itself.
  *
  * @throws InvalidArgumentError when it is anything else, such as an array or a `Map`.
  */
@@ -83,8 +80,9 @@ export function checkLane(lane: Lane): void {
  *
  * @param guard - Reports failures.
  * @param required - The functions that the handler must have. Others default to doing nothing.
- * @returns A handler whose functions never throw. Only `admit` can reject. It rejects with the code `ADMISSION_FAILED`
- *   if the user's function fails or returns neither `undefined` nor a refusal. The peer must then not be admitted.
+ * @returns A handler whose functions never throw. Only `admit`, which decides whether to accept a peer, can reject
+ * (code `ADMISSION_FAILED`). It does so if the user's `admit` fails or returns an invalid result. The peer must then
+ * not be admitted.
  * @throws {@link InvalidArgumentError} when a function is missing.
  */
 export function guardHandler(

@@ -1,4 +1,4 @@
-/** What a sequence of durable writes amounts to: the reference for how a storage applies them. */
+/** Computes the state that results from a sequence of durable writes. Every storage must apply them in this way. */
 
 import { parseObject } from '../checks/arguments.js';
 import type { Bytes } from '../encoding/bytes.js';
@@ -57,14 +57,17 @@ export class DurableState {
     return {
       ...(this.#hardState && { hardState: this.#hardState.slice() }),
       discarded: this.#discarded,
-      // Proposal numbers are valid only in the engine that got them.
+      // Drop the field `proposal`. It identifies a caller's pending request, and means nothing to a restarted engine.
       entries: this.#entries.map(({ index, term, kind, data }) => ({ index, term, kind, data })),
       ...(this.snapshot && { snapshot: this.snapshot }),
       ...(this.#identity && { identity: this.#identity }),
     };
   }
 
-  /** Merges all entries at once, because a log can hold many old entries after newer ones. */
+  /**
+   * Stores entries, replacing any at the same indexes. Many of them may belong before the end of the log, so they are
+   * merged in one pass instead of being inserted one by one.
+   */
   #put(added: readonly Entry[]): void {
     const first = added[0];
     const last = added.at(-1);

@@ -1,6 +1,6 @@
 /**
- * Digests of states, for trace hashes, recordings and the detection of diverged replicas: FNV-1a (two lanes of 32
- * bits) over numbers, strings and bytes.
+ * Digests of states, for trace hashes, recordings and the detection of diverged replicas. A digest combines two 32-bit
+ * hashes, based on FNV-1a, of numbers, strings and bytes.
  */
 import { isBytes } from '../checks/arguments.js';
 
@@ -9,7 +9,8 @@ export type Fingerprint = string;
 
 /**
  * Computes a {@link Fingerprint} from a sequence of values. Equal sequences give equal digests, and order matters.
- * Types are not included: if a field can hold values of different types, add the type first. Not cryptographic.
+ * Only `plain` includes a value's type: `number(1)` and `boolean(true)` give the same digest. If a field's type can
+ * vary, use `plain` or add a type tag before the value. Not cryptographic.
  *
  * @example
  * ```ts

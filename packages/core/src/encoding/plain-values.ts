@@ -1,12 +1,16 @@
 /**
- * Binary encoding of JavaScript values, for checkpoints and recordings: primitives, byte arrays, arrays, maps, sets,
- * plain objects, and instances of registered classes. Repeated strings and lists of field names are written once.
+ * Binary encoding of JavaScript values, used to record a consensus engine's state and inputs. It supports primitives,
+ * byte arrays, arrays, maps, sets, plain objects, and instances of registered classes. Repeated strings and lists of
+ * field names are written once.
  */
 import { isBytes } from '../checks/arguments.js';
 import { DecodeError, invariant } from '../errors.js';
 import type { ByteReader, ByteWriter } from './bytes.js';
 
-/** Receives the value of a private field and returns the value to store in it. */
+/**
+ * Gives the encoder and decoder access to a private field, as in `this.#count = visit(this.#count)`. The encoder's
+ * visitor records the value and returns it unchanged. The decoder's visitor returns the decoded value.
+ */
 export type FieldVisitor = <Value>(value: Value) => Value;
 
 /**

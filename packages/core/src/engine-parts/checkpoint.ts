@@ -1,4 +1,8 @@
-/** Encodes and hashes the complete in-memory state of an engine, so that a recording can begin while it runs. */
+/**
+ * Writes, reads and hashes checkpoints. A checkpoint is the complete in-memory state of a consensus engine. An engine's
+ * inputs can be recorded and replayed. The replay starts from a checkpoint, so recording can begin while the engine is
+ * already running.
+ */
 import { ByteReader, type Bytes, ByteWriter } from '../encoding/bytes.js';
 import { type Fingerprint, FingerprintBuilder } from '../encoding/fingerprint.js';
 import {
@@ -34,8 +38,8 @@ const sharedClasses: ValueClasses = [
 ];
 
 /**
- * Encodes an engine's state. An object that the state refers to twice is decoded as two objects. The buffer is sized
- * for a log of `logBytes`, because growing it would take longer than the encoding.
+ * Encodes an engine's state. An object that the state refers to twice is decoded as two objects. The buffer is
+ * preallocated from `logBytes`, the size of the log, because growing the buffer would take longer than the encoding.
  */
 export function writeCheckpoint({ kind, classes }: CheckpointFormat, state: object, logBytes: number): Bytes {
   const writer = new ByteWriter(Math.ceil(1.25 * logBytes));
@@ -70,15 +74,15 @@ export function readCheckpoint<State, Result>(
 }
 
 /**
- * Returns a digest of everything that a checkpoint of the state contains. The order of fields and keys does not
- * matter, and `undefined` fields count as absent, because a decoded message can differ from the original in both.
+ * Returns a digest of everything that a checkpoint of the state contains. It ignores the order of fields and keys, and
+ * treats `undefined` fields as absent, so that a message has the same digest after it was encoded and decoded.
  */
 export function stateFingerprint(state: object): Fingerprint {
   const digest = new FingerprintBuilder();
   const add: FieldVisitor = (value) => {
     if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) digest.plain(value);
     else if (isEntry(value)) {
-      // Most of a large state consists of entries, so they skip the sorting of field names.
+      // Fast path without sorting of field names, because most of a large state consists of log entries.
       digest.number(value.index).number(value.term).text(value.kind).bytes(value.data).plain(value.proposal);
     } else if (value instanceof Map) add([...value].sort(([left], [right]) => (left < right ? -1 : 1)));
     else if (value instanceof Set) add([...value].sort());

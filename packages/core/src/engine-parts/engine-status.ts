@@ -31,7 +31,10 @@ export function sharedStatus(
   };
 }
 
-/** Returns a suffix for the explanation in the status if the host owes the engine an input, otherwise an empty text. */
+/**
+ * Returns a suffix for the status `explanation` if the engine is blocked waiting for a `saved` or `applied` input.
+ * Otherwise returns an empty string.
+ */
 export function explainMissingInput(state: EngineState): string {
   const { outbox, emittedIndex, stalledSave, stalledTicks } = state;
   if (diskStalls(state) && stalledSave > outbox.durableSave)

@@ -1,7 +1,8 @@
 /**
  * Checks of an engine's inputs and messages, for callers that do not use TypeScript. They run before the state changes.
- * Without them, a follower that receives its messages as JSON would commit plain objects in place of the leader's bytes.
- * The tables of checks are derived from the types, so a new field does not compile until it has a check.
+ * For example, sending a message as JSON turns each `Uint8Array` into a plain object. Without the checks, a follower
+ * would commit these objects as commands. The tables of checks are derived from the types, so a new field does not
+ * compile until it has a check.
  */
 import {
   isBytes,
@@ -111,7 +112,8 @@ const inputLists = new Map(
 export function checkInput(input: EngineInput<EngineMessage>): void {
   parseObject(input, 'input');
   const { type } = input;
-  // The inputs of every command skip the table. They have no optional field, so a misspelled one is found as missing.
+  // Fast path: these four inputs occur for every command, so they bypass `inputFields` and the check for unknown names.
+  // They have no optional fields, so a misspelled field is still reported, as a missing one.
   if (type === 'receive') return;
   if (type === 'saved') return checkReceipt(input.receipt);
   if (type === 'applied') return void parseInteger(input.through, 'through', 0);
@@ -122,7 +124,7 @@ export function checkInput(input: EngineInput<EngineMessage>): void {
       parseKnown(input, 'input', ['type', ...Object.keys(inputFields[type])]);
 }
 
-/** Checks the fields that are listed for the type of a value. */
+/** Runs the field checks that `lists` contains for `value.type`. */
 export function checkFields(
   lists: ReadonlyMap<string, readonly { readonly name: string; readonly check: FieldCheck }[]>,
   value: { readonly type: string },
@@ -147,7 +149,7 @@ function checkReceipt(receipt: SaveReceipt): void {
   parseInteger(parseObject(receipt, 'receipt').sequence, 'receipt.sequence', 1);
 }
 
-/** The members of the target are not checked here: the engine answers invalid ones with a refusal. */
+/** Checks the shape of a membership change. The engine itself checks each member, and refuses an invalid change. */
 function checkChange(change: MembershipChange): void {
   parseKnown(change, 'change', ['target', 'admitLagging', 'ifMembershipIndex']);
   parseArray(parseObject(change.target, 'change.target').members, 'change.target.members');

@@ -9,7 +9,7 @@ import { DecodeError, InvalidArgumentError } from '../errors.js';
 import type { NodeId } from '../ids.js';
 import { checkFields, field } from './inputs.js';
 
-/** One field of a message. Without `write` and `read`, it is left to the engine's codec. */
+/** The format of one message field. If `write` and `read` are absent, the engine's codec encodes the field itself. */
 export interface FieldFormat<Value> {
   /** Throws an `InvalidArgumentError` if the value has the wrong type. */
   check(value: Value, name: string): unknown;
@@ -28,7 +28,7 @@ export type MessageFields<Message extends { readonly type: string }> = {
 
 /** Checks, encodes and decodes the messages of one protocol. */
 export interface MessageFormat<Message> {
-  /** Throws an `InvalidArgumentError` that names the first wrong field. Whatever a codec decodes passes. */
+  /** Throws an `InvalidArgumentError` that names the first wrong field. Accepts every message that a codec decodes. */
   check(message: Message): void;
   /** Writes the fields of a message, without its type number. */
   write(message: Message, writer: ByteWriter): void;
@@ -80,8 +80,8 @@ export const wire = {
  *
  * @param names - Names of the protocol and of its codec, for errors.
  * @param typeNumbers - Wire numbers of the types, from 1.
- * @param isFrequent - Recognizes well-formed messages of the types that every command causes. Their check skips the
- * table, which takes about 80 ns.
+ * @param isFrequent - A fast check for the message types that are sent for every command. It returns true for a
+ * well-formed message of such a type. The generic checks in `fields`, which take about 80 ns, are then skipped.
  */
 export function createMessageFormat<Message extends EngineMessage & { readonly type: string }>(
   names: Readonly<Record<'protocol' | 'codec', string>>,
@@ -126,7 +126,8 @@ export function createMessageFormat<Message extends EngineMessage & { readonly t
 }
 
 /**
- * Checks the writer that a codec's `encode` was given. It may come from another copy of this package.
+ * Checks the writer that was passed to a codec's `encode`. Avoids `instanceof`, because the writer may come from
+ * another copy of this package.
  *
  * @throws InvalidArgumentError when it is not a `ByteWriter`.
  */
@@ -138,7 +139,8 @@ export function checkWriter(writer: ByteWriter): void {
 }
 
 /**
- * Checks the reader that a codec's `decode` was given. It may come from another copy of this package.
+ * Checks the reader that was passed to a codec's `decode`. Avoids `instanceof`, because the reader may come from
+ * another copy of this package.
  *
  * @throws InvalidArgumentError when it is not a `ByteReader`.
  */

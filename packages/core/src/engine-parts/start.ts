@@ -1,4 +1,4 @@
-/** The options that say which node an engine is and what it starts from, with their checks and defaults. */
+/** Checks and defaults for the options that an engine starts with: node id, founding members and recovered state. */
 import { parseArray, parseInteger, parseKnown } from '../checks/arguments.js';
 import { describeValue } from '../checks/describe-value.js';
 import type { RecoveredState } from '../contracts/durable.js';
@@ -9,7 +9,7 @@ import { logStart, type NodeId, parseNodeId } from '../ids.js';
 import type { Optional } from '../options.js';
 import { field } from './inputs.js';
 
-/** The founding members of a group, as a list of ids or in full. */
+/** The founding members of a group, as a list of ids or as a complete `Membership`. */
 export type Founders =
   | {
       /** Ids of the founding voters. Every node must give the same ids, in any order. Required unless `membership` is given. */
@@ -62,8 +62,8 @@ export function resolveStart(options: StartOptions, ownNames: readonly string[])
 }
 
 /**
- * Returns the founding membership. The ids are sorted, because Paxos ballots contain a member's position: nodes that
- * numbered the members differently could issue the same ballot.
+ * Returns the founding membership. The ids are sorted, so that all nodes give each member the same number (its
+ * ordinal). Paxos ballots contain this number, so two nodes that claimed the same number could issue the same ballot.
  *
  * @throws InvalidArgumentError unless exactly one of `members` and `membership` is given.
  */
@@ -75,7 +75,7 @@ export function resolveFounders({ members, membership }: Founders): Membership {
 }
 
 function checkRecovered(recovered: RecoveredState): RecoveredState {
-  // A misspelled `hardState` would start the engine without its votes.
+  // Reject unknown fields, because a misspelled `hardState` would silently start the engine without its votes.
   const names = ['hardState', 'discarded', 'entries', 'snapshot', 'identity', 'damage'];
   const { discarded, entries, hardState, snapshot } = parseKnown(recovered, 'recovered', names);
   if (discarded === undefined)

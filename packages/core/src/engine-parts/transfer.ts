@@ -4,7 +4,7 @@ import type { LogIndex, NodeId } from '../ids.js';
 import type { EngineState } from './engine-state.js';
 import { leaderHint, reasonNotLeader } from './requests.js';
 
-/** The state of an engine, with what its leader knows about each peer. */
+/** The state of an engine, plus the replication progress of each peer, which the engine tracks while it leads. */
 export interface TransferView extends EngineState {
   readonly progress: Pick<ReadonlyMap<NodeId, { matchIndex: LogIndex; silentTicks: number }>, 'get'>;
 }
@@ -54,7 +54,8 @@ export function mostAdvancedVoter(state: TransferView, silentTicksMax: number): 
 
 /**
  * Handles one tick of a transfer: repeats the request to campaign in case it was lost, and gives up after an election
- * timeout. `lag` is the text for the refusal if the target never caught up, such as "did not have the whole log".
+ * timeout. If the target never caught up, the failure message includes `lag`, a phrase such as "did not have the whole
+ * log".
  */
 export function tickTransferWith<State extends EngineState>(
   state: State,

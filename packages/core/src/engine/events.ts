@@ -72,7 +72,7 @@ export type EngineEvent =
     }
   /** The commit index advanced (Paxos: all slots up to it are chosen). */
   | { readonly type: 'commitAdvanced'; readonly from: LogIndex; readonly to: LogIndex }
-  /** A read barrier was confirmed. */
+  /** The read index for a batch of linearizable reads was confirmed. */
   | { readonly type: 'readConfirmed'; readonly index: LogIndex; readonly reads: number }
   /** A snapshot is offered to a peer that needs entries which this node has discarded. */
   | { readonly type: 'snapshotOffered'; readonly peer: NodeId; readonly index: LogIndex }
@@ -83,18 +83,19 @@ export type EngineEvent =
    */
   | { readonly type: 'snapshotWanted'; readonly peer: NodeId; readonly index: LogIndex }
   /**
-   * A snapshot replaces this node's log. If the node requested the snapshot to repair its state machine, only the state
-   * machine is replaced.
+   * A peer's snapshot replaces this node's state machine and the log entries that it covers. The log can be kept if the
+   * node itself requested the snapshot to repair its state machine.
    */
   | { readonly type: 'snapshotInstalled'; readonly at: LogPosition; readonly from: NodeId }
   /** Entries at the start of the log were discarded. */
   | { readonly type: 'logDiscarded'; readonly through: LogPosition }
   /**
-   * This node found that its disk was rolled back to an older state or contradicts committed entries: it stops taking
-   * part. With `isMisconfigured`, its options contradict the log instead, and a restart with other options repairs it.
+   * This node stops taking part in the protocol, because its disk was rolled back to an older state or contradicts
+   * committed entries. If `isMisconfigured` is set, the cause is instead that the node's options contradict the log. In
+   * that case, restart the node with corrected options.
    */
   | { readonly type: 'dataLossFound'; readonly reason: string; readonly isMisconfigured?: boolean }
-  /** This node started on a damaged storage, has received all that it may have lost, and votes again. */
+  /** This node started on a damaged storage. It has now received all entries that it may have lost, and votes again. */
   | { readonly type: 'logRepaired'; readonly through: LogIndex }
   /**
    * The membership changed at the given index. A membership takes effect when its entry is in the log, committed or not

@@ -1,6 +1,7 @@
 /**
- * An in-memory network that follows the transport contract: both sides exchange hellos and admit each other before they
- * send payloads. Payloads are copied, and those in flight are lost when the connection breaks. Tests can partition it.
+ * An in-memory network that follows the transport contract: a connection carries payloads only after a handshake in
+ * which each side accepts the other (`admit`). Payloads are copied, and those in flight are lost when the connection
+ * breaks. Tests can partition the network.
  */
 import { parseFunction, parseInteger, parseKnown } from '../checks/arguments.js';
 import { CallbackGuard } from '../checks/callback-guard.js';
@@ -17,8 +18,8 @@ export interface MemoryNetworkOptions {
   /** Schedules each delivery. Default: in a microtask. */
   readonly defer?: Defer | undefined;
   /**
-   * Maximum number of bytes in flight in one direction of one connection, for each lane; further payloads are dropped.
-   * A payload above the limit is accepted while its lane is empty. Default 16 MiB.
+   * Maximum number of bytes in flight in one direction of one connection, for each lane (priority class). Further
+   * payloads are dropped. A payload above the limit is accepted while its lane is empty. Default 16 MiB.
    */
   readonly laneBytesMax?: number | undefined;
   /** Maximum length in bytes of a payload, at least 1. Default `Infinity`. */
@@ -44,7 +45,7 @@ export interface MemoryNetworkStats {
 /** One transport. */
 interface MemoryNode {
   readonly id: NodeId;
-  /** Handler and incarnation; `undefined` before the start and after the close. */
+  /** The arguments of the transport's `start`; `undefined` before the start and after the close. */
   open: { readonly handler: TransportHandler; readonly incarnation: Incarnation } | undefined;
 }
 
@@ -54,7 +55,10 @@ interface Link {
   state: 'down' | 'opening' | 'up';
   /** Number of the current connection attempt. Callbacks of earlier attempts see that it has changed and do nothing. */
   attempt: number;
-  /** Settles when no call of `admit` is pending: the contract says that calls for one peer must not overlap. */
+  /**
+   * Settles when both calls of `admit` have finished, or one has failed. The next connection attempt waits for this
+   * promise, because the transport contract forbids overlapping calls for one peer.
+   */
   admissions: Promise<unknown>;
 }
 
@@ -87,7 +91,7 @@ export class MemoryNetwork {
   readonly #cluster: string | undefined;
   /** The transports that are not closed. */
   readonly #nodes = new Map<NodeId, MemoryNode>();
-  /** The links by {@link pair}. After a restart a node has a new transport, and so new links. */
+  /** The links, keyed by {@link pair} of their node ids. A restarted node gets a new transport and new links. */
   readonly #links = new Map<string, Link>();
   readonly #sideOf = new Map<NodeId, number>();
   readonly #muted = new Set<string>();
@@ -282,7 +286,7 @@ async function exchangeHellos(link: Link, attempt: number): Promise<void> {
     atLeft.handler.admit({ id: right.id, incarnation: atRight.incarnation }),
     atRight.handler.admit({ id: left.id, incarnation: atLeft.incarnation }),
   ]);
-  // The failure of an `admit` handler was already reported. The link then stays down, as after a refusal.
+  // If `admit` fails, the link stays down as after a refusal. `guardHandler` has already reported the error.
   const admissions = answers.catch(() => undefined);
   link.admissions = admissions;
   const refusals = await admissions;
@@ -293,7 +297,7 @@ async function exchangeHellos(link: Link, attempt: number): Promise<void> {
   if (byLeft !== undefined) atRight.handler.onRefused(left.id, byLeft);
   if (byRight !== undefined) atLeft.handler.onRefused(right.id, byRight);
   if (isAccepted) atLeft.handler.onPeerUp(right.id);
-  // The first handler may have closed the link during the call.
+  // Check the state again, because the left node's `onPeerUp` may have closed the link.
   if (link.state === 'up') atRight.handler.onPeerUp(left.id);
 }
 

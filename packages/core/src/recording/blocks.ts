@@ -2,6 +2,8 @@
  * The file format of recordings: a sequence of blocks. A block starts with a magic number, a length and a checksum. The
  * length and checksum cover the header and body that follow. Every header names its engine and its position in the
  * recording, so files can be concatenated in any order.
+ *
+ * A recording holds the steps of a consensus engine (its inputs and the calls of `takeEffects`) for a later replay.
  */
 import { ByteReader, type ByteWriter } from '../encoding/bytes.js';
 import { readNodeId } from '../engine/membership.js';
@@ -14,7 +16,7 @@ export interface BlockHeader {
   readonly node: NodeId;
   readonly run: number;
   readonly engine: EngineKind;
-  /** Start time of the recorder. Distinguishes recordings that have the same node id and run number. */
+  /** Start time of the recorder. Distinguishes recordings that have the same `node` and `run` (start counter). */
   readonly startedUs: number;
   /** Number of earlier blocks of this recorder. A missing number reveals a gap. */
   readonly sequence: number;
@@ -22,7 +24,7 @@ export interface BlockHeader {
   readonly steps: number;
   /** Base time of the block. The first record's time is stored relative to it. */
   readonly atUs: number;
-  /** Whether the body is a checkpoint. Otherwise it is a sequence of records. */
+  /** Whether the body is a checkpoint (the engine's complete state). Otherwise it is a sequence of records. */
   readonly isCheckpoint: boolean;
 }
 
@@ -48,7 +50,8 @@ const magic = 0x43525953;
 const version = 5;
 const frameBytes = 12;
 /**
- * Limits the time spent on a damaged file, because each invalid block can require a checksum over the rest of the file.
+ * Number of wrong checksums after which the rest of a file is skipped. This limits the time spent on a damaged file,
+ * where each block may claim a length that makes the reader hash the whole rest of the file.
  */
 const invalidBlocksMax = 100;
 
@@ -84,7 +87,8 @@ export function readBlocks(
   const skipTo = (end: number): void => {
     const length = end - validEnd;
     if (length === 0) return;
-    // If the checksum is correct, the block is complete and its length field is damaged.
+    // The skipped bytes count as a truncated block if they start like a block but are too short. However, if their
+    // checksum matches, no bytes are missing and only the length field is damaged.
     const isCut =
       length < frameBytes
         ? bytes[validEnd] === (magic & 0xff)

@@ -1,4 +1,8 @@
-/** Records every step of an engine without changing its behaviour. */
+/**
+ * Records every step of a consensus engine without changing its behaviour. A recording also contains checkpoints and
+ * fingerprints. A checkpoint is the engine's complete state, from which a replay can start. A fingerprint is a hash of
+ * that state, with which a replay checks that it still matches the recording.
+ */
 
 import { parseFunctions, parseInteger, parseKnown } from '../checks/arguments.js';
 import { type Bytes, ByteWriter } from '../encoding/bytes.js';
@@ -20,7 +24,7 @@ import { hashEffects, type RecordContent, RecordWriter } from './records.js';
 export interface RecorderOptions<Message extends EngineMessage> {
   /** The engine's codec. */
   readonly codec: MessageCodec<Message>;
-  /** Name of the cluster, for `groupByCluster`. Default: empty. */
+  /** Name of the cluster, by which `groupByCluster` separates recordings. Default: empty. */
   readonly cluster?: string | undefined;
   /** Run number, starting at 1. Use a higher number each time the node starts. Default 1. */
   readonly run?: number | undefined;
@@ -31,7 +35,10 @@ export interface RecorderOptions<Message extends EngineMessage> {
    * checkpoint can be deleted.
    */
   readonly write: (block: Bytes, isCheckpoint: boolean) => void;
-  /** Returns a hash of the state machine, for `findDivergence`. Called at every `applied` input, so it must be cheap. */
+  /**
+   * Returns a hash of the state machine, which `findDivergence` compares between replicas. Called after each batch of
+   * applied entries, so it must be cheap.
+   */
   readonly stateHash?: (() => string) | undefined;
   /**
    * Minimum time between two fingerprints of the engine, in microseconds. The interval grows if computing fingerprints
@@ -51,7 +58,7 @@ export interface RecorderOptions<Message extends EngineMessage> {
 const blockBytes = 256 * 1024;
 /** Minimum interval between fingerprints, as a multiple of the time needed to compute one. */
 const checkPauseFactor = 400;
-/** A fingerprint of a larger log would block the event loop long enough to delay heartbeats. */
+/** Log size above which fingerprints are skipped, because computing one would take long enough to delay heartbeats. */
 const checkedLogBytesMax = 8 * 1024 * 1024;
 
 /**
@@ -165,8 +172,8 @@ export class EngineRecorder<Message extends EngineMessage> {
     this.#guarded(() => {
       this.#add({ type: 'step', input });
       const { stateHash } = this.#options;
-      // Record no hash for an installed snapshot: the runtime may have restored a newer one, so the hash could belong
-      // to a later index than `input.through`.
+      // Record no hash if the input reports that a snapshot was installed. The runtime may have restored a newer
+      // snapshot than the engine asked for, so the hash could belong to a later index than `input.through`.
       if (input.type === 'applied' && input.through > this.#installedIndex && stateHash !== undefined)
         this.#add({ type: 'state', index: input.through, hash: stateHash() });
     });
@@ -194,7 +201,7 @@ export class EngineRecorder<Message extends EngineMessage> {
     return effects;
   }
 
-  /** An error of the engine stops the node and ends the recording, unless the engine only rejected an argument. */
+  /** Rethrows an engine error. Also ends the recording, unless the engine only rejected an invalid argument. */
   #threw(error: unknown): never {
     if (!(error instanceof InvalidArgumentError))
       this.#end(true, error instanceof Error ? error.message : String(error));

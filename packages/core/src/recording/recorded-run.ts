@@ -13,13 +13,13 @@ import { type RunRecord, readRecords } from './records.js';
 export interface RecordedRun {
   /** Name of the cluster, or empty if none was recorded. */
   readonly cluster: string;
-  /** Time of the checkpoint by the recorder's clock, in microseconds. */
+  /** Time at which the run begins, by the recorder's clock, in microseconds. */
   readonly atUs: number;
   /** The engine's node. */
   readonly node: NodeId;
   /**
-   * Run number, which starts at 1 and increases each time the node starts. Runs before and after a gap have the same
-   * number.
+   * Run number, which starts at 1 and increases each time the node starts. A gap in the recording does not change the
+   * number, so several runs can share it.
    */
   readonly run: number;
   /** The protocol. */
@@ -140,9 +140,10 @@ export interface Divergence {
 
 /**
  * Returns the first log index at which two replicas recorded different state machine hashes, or `undefined` if there is
- * none. Replicas record one hash per applied batch, so the cause lies after `equalIndex` and at or before `index`.
+ * none. Replicas record a hash only after each batch of entries, so the entry that caused the difference lies after
+ * `equalIndex` and at or before `index`.
  *
- * @param runs - Runs of one group.
+ * @param runs - Runs of one cluster, such as one group returned by `groupByCluster`.
  * @throws DecodeError when a record is malformed.
  */
 export function findDivergence<Message extends EngineMessage>(

@@ -1,4 +1,4 @@
-/** Replays a recorded run, and compares the engine's effects and fingerprints with the recorded ones. */
+/** Replays a recorded run, and compares the engine's effects and fingerprints (state hashes) with the recorded ones. */
 
 import { parseKnown } from '../checks/arguments.js';
 import type { Fingerprint } from '../encoding/fingerprint.js';
@@ -94,7 +94,8 @@ export function* replayRecords<Message extends EngineMessage>(
   let thrown: string | undefined;
   let description: string | undefined;
   for (const record of run.records(options.codec)) {
-    // After an error, only the end record is relevant: it tells whether the recorded engine threw the same error.
+    // Once the replayed engine has thrown, replay no further steps. The loop continues only to find an `end` record,
+    // which tells whether the recorded engine threw the same error.
     if (thrown !== undefined && (record.type === 'step' || record.type === 'check')) break;
     at = record;
     let effects: Effects<Message> | undefined;
@@ -112,7 +113,7 @@ export function* replayRecords<Message extends EngineMessage>(
         }
       } else if (record.type === 'end') end = { failed: record.failed, reason: record.reason };
     } catch (error) {
-      // An engine that rejects an argument stays unchanged.
+      // The replay continues after an `InvalidArgumentError`, because a rejected input leaves the engine unchanged.
       if (!(error instanceof InvalidArgumentError))
         thrown = error instanceof Error ? error.message : String(error);
     }

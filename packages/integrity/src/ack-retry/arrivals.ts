@@ -1,4 +1,7 @@
-/** What has arrived at a receiver: blocks by their sequence numbers, and transmissions by theirs. */
+/**
+ * Tracks which blocks and transmissions have arrived at a receiver. A block is a unit of application data and has a
+ * sequence number. A transmission is one attempt to send a block, so a retransmission gets a new transmission number.
+ */
 import type { Bytes } from '@synod/core';
 import { fromSerial, rangesMax } from './segments.js';
 
@@ -10,11 +13,17 @@ interface Range {
   reports: number;
 }
 
-/** Acknowledgements can be lost, so each repeats at least this many ranges, and each range is reported this often. */
+/**
+ * Acknowledgements can be lost, so ranges are reported repeatedly. `report` keeps the newest `rangesRepeated` ranges,
+ * and drops an older range only after it has been reported `reportsMin` times.
+ */
 const rangesRepeated = 8;
 const reportsMin = 4;
 
-/** The blocks that a receiver has received out of order. In an unordered channel, empty blocks stand in for them. */
+/**
+ * The blocks that a receiver has received out of order. With unordered delivery, such blocks are delivered at once, and
+ * only an empty placeholder is stored for each.
+ */
 export class Arrivals {
   /** Sequence number of the next block in order. */
   next: number;
@@ -28,7 +37,7 @@ export class Arrivals {
   readonly #blocks: (Bytes | undefined)[] = [];
   readonly #size: number;
 
-  /** @param size - Every held block must be less than this far ahead of `next`. */
+  /** @param size - Capacity of the ring buffer. The sequence number of a held block must be below `next + size`. */
   constructor(next: number, size: number) {
     this.next = next;
     this.highest = next;
@@ -60,7 +69,7 @@ export class Arrivals {
     return block;
   }
 
-  /** Returns up to `most` ranges of the held blocks, as pairs: number of missing, then of held blocks. */
+  /** Returns up to `most` pairs of run lengths from `next` on: `[2, 3]` means 2 missing blocks, then 3 held ones. */
   ranges(most: number): readonly number[] {
     const ranges: number[] = [];
     let sequence = this.next;
@@ -89,9 +98,11 @@ export class ArrivedTransmissions {
   }
 
   /**
-   * Records an arrival. Any serial number is accepted: a peer that sends wrong ones harms only its own loss detection.
+   * Records the arrival of a transmission. `serial` is the low 32 bits of its number. It is not validated, because a
+   * peer that sends wrong numbers harms only its own loss detection.
    *
-   * @param isKept - Whether the receiver has the block now. Otherwise the sender must consider it lost.
+   * @param isKept - Whether the receiver has the block now. If not, the transmission is left out of the acknowledged
+   *   ranges, so that the sender considers it lost.
    */
   add(serial: number, nowMs: number, isKept: boolean): void {
     const number = fromSerial(serial, this.highest);
@@ -130,7 +141,7 @@ export class ArrivedTransmissions {
   report(): readonly number[] {
     const ranges = this.#ranges;
     while (ranges.length > rangesRepeated && (ranges[0]?.reports ?? 0) >= reportsMin) ranges.shift();
-    // Serial numbers that are further back would be ambiguous.
+    // Only the low 32 bits of a number are sent, so much older transmissions would be ambiguous and are not reported.
     const oldest = this.highest - 2 ** 30;
     const lengths: number[] = [];
     let above = this.highest + 1;

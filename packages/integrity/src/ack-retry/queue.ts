@@ -1,4 +1,4 @@
-/** A first-in, first-out queue with access by position. A long array would move all its elements on each `shift`. */
+/** A first-in, first-out queue with access by position. It avoids `Array.shift`, which is slow on long arrays. */
 export class Queue<Item> {
   #items: (Item | undefined)[] = [];
   #first = 0;

@@ -6,11 +6,11 @@ import { createHmac, randomBytes } from 'node:crypto';
 
 interface Generation {
   readonly key: Uint8Array;
-  /** A late copy of a datagram must not open a finished stream again. */
+  /** The ids that were already used. They are refused, so that a late duplicate cannot reopen a finished stream. */
   readonly redeemed: Set<number>;
 }
 
-/** Issues ids, each of which is valid once, and until the second call of `rotate`. */
+/** Issues ids. Each id can be redeemed once, and expires at the second call of `rotate` after it was issued. */
 export class Cookies {
   #current = createGeneration();
   #previous = createGeneration();

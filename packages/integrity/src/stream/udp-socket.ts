@@ -1,4 +1,4 @@
-/** What a single stream and a server both do with their socket of `node:dgram`. */
+/** Helpers for sockets of `node:dgram`, shared by `udpStream` and `udpServer`. */
 import type { Socket } from 'node:dgram';
 import { parseFunctions } from '@synod/core/toolkit';
 
@@ -16,7 +16,7 @@ export function enlargeReceiveBuffer(socket: Socket): void {
   if (!enlarge()) socket.once('listening', enlarge);
 }
 
-/** A socket reveals whether it is bound, connected or closed only by throwing. */
+/** Returns `false` if `call` throws. A socket reveals whether it is bound, connected or closed only by throwing. */
 export function succeeds(call: () => unknown): boolean {
   try {
     call();

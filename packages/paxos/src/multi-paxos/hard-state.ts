@@ -1,8 +1,8 @@
 /**
  * The hard state of an acceptor, stored beside its entries (Paxos Made Simple §2.5): the highest ballot that it
  * promised, and the ballots of some of its votes. An entry carries the ballot in which its value was first proposed,
- * and most votes are in that ballot. A value is voted for in another ballot only when a later proposer adopts it. Such
- * votes are stored here as ranges of slots until their slots are decided.
+ * and most votes are cast in that ballot, so they need no extra record. But a later proposer may propose the same value
+ * again in a higher ballot. The hard state stores that higher ballot, per range of slots, until the slots are decided.
  */
 
 import { ByteReader, type Bytes, ByteWriter, DecodeError, type LogIndex, type Term } from '@synod/core';
@@ -26,10 +26,7 @@ export interface HardState {
   readonly votesAgain: readonly VotesAgain[];
 }
 
-/**
- * Differs from the first byte of Raft's hard state, so that storage written by the other engine is refused and not
- * misread.
- */
+/** First byte of the record. Raft uses another value, so that each engine refuses the storage of the other. */
 const formatVersion = 0x50;
 
 /** The hard state of a node that was never started. */

@@ -39,8 +39,8 @@ export type MultiPaxosSettings = SharedSettings &
   Resolved<Pick<MultiPaxosLimits, 'acceptBytesMax' | 'acceptsInFlightMax' | 'windowSlotsMax' | 'quorums'>>;
 
 /**
- * An acceptor votes at most this many slots beyond its decided index. This limit is larger than any proposer's window,
- * so it affects only nodes that are missing decisions.
+ * An acceptor votes at most this many slots beyond the last slot that it knows to be decided. This limit is larger than
+ * any allowed `windowSlotsMax`, so it affects only nodes that lag behind the leader.
  */
 export const slotsAheadMax = 1_000_000;
 

@@ -6,9 +6,9 @@
  * "rinse" phase), and then reads. Without an active leader such a slot may never be decided, so a read that has waited
  * for an election timeout is retried through the leader.
  *
- * The membership may change in the meantime. A phase-2 quorum of the old members has then voted for the membership
- * entry, so the answers include its slot. The read waits until that slot is decided, and then starts again with the new
- * members.
+ * The node may have missed a membership change, and so ask the old members. A phase-2 quorum of them has voted for the
+ * membership entry, so the highest reported slot is at least the slot of that entry. The node therefore learns of the
+ * change while it waits, and then starts the read again with the new members.
  */
 import type { LogIndex, NodeId, ReadContext } from '@synod/core';
 import type { VotesAnswer, VotesRequest } from './messages.js';
@@ -43,7 +43,10 @@ export function requestLastVotes(state: PaxosState): void {
   countAnswers(state, round);
 }
 
-/** Answers with the last slot in which this node has voted, unless it may have lost votes. */
+/**
+ * Answers with the last slot in which this node has voted. A node that is repairing a damaged log does not answer,
+ * because it may have lost votes and would report too low a slot.
+ */
 export function receiveVotesRequest(
   state: PaxosState,
   { from: to, startNumber, request }: VotesRequest,

@@ -1,7 +1,11 @@
 /**
- * The acceptor's votes in memory, by slot and possibly with gaps, and whether they are durable. A vote counts as
- * durable only when the save that last changed its slot is durable. The runtime confirms each durable save with a
- * receipt. The receipt of an earlier save says nothing about a newer vote in the slot.
+ * The acceptor's votes in memory, by slot and possibly with gaps. Votes reach the disk in numbered writes called saves,
+ * and the runtime confirms each durable save with a receipt. A vote counts as durable only once the save that contains
+ * the latest change of its slot is confirmed.
+ *
+ * An entry's `term` is the ballot in which its value was first proposed. A value is "adopted" if a later ballot
+ * proposes it again. The entry does not record that later ballot, so the ballot is saved as `votesAgain` in the hard
+ * state (a small record that is stored beside the entries).
  */
 
 import {
@@ -60,7 +64,7 @@ export class Slots {
   /** Slots whose entry is not part of any save yet. */
   #unsaved: LogIndex[] = [];
   #votedAgain = false;
-  /** Last slot with a vote for an adopted value, that is, a value that was first proposed in an earlier ballot. */
+  /** Last slot with a vote for an adopted value. */
   #votedAgainThrough: LogIndex = 0;
   #discardThrough: LogPosition | undefined;
   #saves = 0;
@@ -83,8 +87,8 @@ export class Slots {
       );
       while ((votesAgain[at]?.through ?? Number.POSITIVE_INFINITY) < entry.index) at++;
       const range = votesAgain[at];
-      // The ballot in the hard state may be older than the entry's. The ballots of a slot only grow, so the
-      // higher one belongs to the latest vote.
+      // The ballot of the latest vote is the higher of `range.ballot` and `entry.term`, because the ballots of a slot
+      // only grow. `entry.term` can be the higher one if this entry has replaced the vote that `range` describes.
       const again = range !== undefined && range.from <= entry.index ? range.ballot : 0;
       this.#put(entry, Math.max(again, entry.term), 0);
       if (again > entry.term) this.#votedAgainThrough = entry.index;
@@ -232,7 +236,7 @@ export class Slots {
     return this.#discarded;
   }
 
-  /** Replaces all slots that a snapshot covers and returns their entries. Votes in later slots are kept. */
+  /** Discards all slots that a snapshot covers and returns their entries. Votes in later slots are kept. */
   coverThrough(position: LogPosition): readonly Entry[] {
     if (position.index <= this.#discarded.index) return [];
     const covered = this.#slots.slice(0, position.index - this.#discarded.index);
@@ -241,10 +245,14 @@ export class Slots {
   }
 
   /**
-   * Returns the votes for adopted values in undecided slots, for the save that was just taken. A value is adopted if it
-   * was first proposed in an earlier ballot. Slots whose value is part of a later save are left out, because the disk
-   * still has another value there. This loses the ballot of this node's vote for that other value. That is safe: the
-   * other value can no longer be decided, because a later ballot has proposed a different one.
+   * Returns the votes for adopted values in undecided slots, for the hard state of a save. Call it right after
+   * `takeUnsaved`, which selects the entries of that save.
+   *
+   * A slot is left out if its new value did not fit into the save. The disk may still hold the slot's old value, so
+   * storing the new ballot would record a vote that this node never cast.
+   *
+   * Leaving the slot out also drops any ballot that the hard state held for the old value. That is safe: a later
+   * ballot has proposed a different value, so the old value cannot be decided in the dropped ballot.
    */
   votesAgain(decided: LogIndex): readonly VotesAgain[] {
     const found: VotesAgain[] = [];
@@ -254,7 +262,8 @@ export class Slots {
       const slot = this.#at(index);
       if (slot === undefined || this.#unsaved[waiting] === index) continue;
       const last = found[found.length - 1];
-      // Extend the range even if this slot's value was not adopted: its vote has the same ballot.
+      // A vote in the same ballot extends the previous range. If its value was not adopted, listing the vote is
+      // redundant but still correct.
       if (last !== undefined && last.through === index - 1 && last.ballot === slot.ballot)
         found[found.length - 1] = { ...last, through: index };
       else if (slot.ballot !== slot.entry.term)

@@ -77,8 +77,8 @@ export function receiveInstallSnapshot(state: PaxosState, message: InstallSnapsh
 
 /** Discards slots that this node's own snapshot covers, except some that are kept for slightly lagging nodes. */
 export function snapshotSaved(state: PaxosState, meta: SnapshotMeta, retainsNothing = false): void {
-  // The decided index must be saved, so that a restart does not mistake votes covered by the snapshot for undecided
-  // ones.
+  // Save the hard state, which records up to which slot the log is decided. Otherwise a restarted node might not know
+  // that the kept slots hold decided values, and would discard them.
   if (compactLog(state, state.slots, state.progress.values(), meta, retainsNothing))
     state.hardStateChanged = true;
 }

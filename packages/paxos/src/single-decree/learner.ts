@@ -7,8 +7,8 @@ import type { QuorumSystem } from '../quorum-system.js';
 import type { SingleDecreeVote } from './messages.js';
 
 /**
- * Counts the votes in a ballot that this node's own proposer started. This node is the distinguished learner for that
- * ballot.
+ * Counts the votes in a ballot that this node's own proposer started. Acceptors send these votes only to this node,
+ * which then announces the chosen value (the paper's "distinguished learner").
  */
 export class Learner {
   #counted: SingleDecreeVote | undefined;

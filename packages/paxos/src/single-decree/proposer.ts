@@ -35,8 +35,9 @@ export class Proposer {
   /** The value proposed in the current ballot. */
   proposed: Uint8Array | undefined;
   /**
-   * Whether `learn` was requested after phase 1 started. Promises may then be older than the request, and a value may
-   * have been chosen in between.
+   * Whether the application asked for the chosen value (the input `learn`) while phase 1 was running. The promises may
+   * be older than that request, and so may miss a value that was chosen in between. The node therefore repeats phase 1
+   * before it reports that nothing is chosen.
    */
   learnsAgain = false;
   #promises = new Map<NodeId, SingleDecreeVote | undefined>();

@@ -14,7 +14,7 @@ export function adaptBunSocket(socket: WebSocket): PeerSocket {
   const terminate = socket.terminate.bind(socket);
   const adapted = Object.assign(socket, {
     controlFrames: 0,
-    // Bun prints a warning for a listener of `upgrade`, which it never emits.
+    // Ignore listeners of `upgrade`: Bun never emits this event, and prints a warning if a listener is added.
     on: (event: string, listener: () => void) => (event === 'upgrade' ? socket : on(event, listener)),
     terminate: () => {
       // Bun emits no `close` for a socket that was still connecting.

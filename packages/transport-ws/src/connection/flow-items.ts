@@ -1,6 +1,10 @@
 /**
- * Wire format of flow control, which lets short frames overtake long ones. Each message is the only item of a sealed frame
- * whose first payload byte is 17. Items are laid out like those of a batch: u8 tag, varint length, body.
+ * Wire format of flow control. Long frames are split into pieces, so that frames from a send queue (lane) of higher
+ * priority can be sent in between. To limit the bytes in transit, the sender inserts marks, which the peer acknowledges
+ * with receipts.
+ *
+ * Each message (item) has a checksummed frame of its own, whose first payload byte is 17. An item consists of a u8 tag,
+ * a varint length and a body:
  *
  * ```text
  * 1 mark        empty; asks for a receipt (see `send-window.ts`)
@@ -16,7 +20,7 @@ import { flowFrameKind } from './batch.js';
 /** Tag of each type of item. */
 export const flowTag = { mark: 1, receipt: 2, piece: 3, lastPiece: 4 } as const;
 
-/** The lanes that wait for the window, by priority. A piece names its lane by the position in this list. */
+/** The lanes that the send window limits, highest priority first. The `lane` of a piece is an index into this list. */
 export const windowedLanes = ['log', 'request', 'calls', 'snapshot'] as const;
 
 /** Upper bound on the bytes that a frame adds to the body of its item. */
@@ -58,7 +62,7 @@ function seal(writer: ByteWriter): Uint8Array {
   return writer.take();
 }
 
-/** The frames of which only some pieces have arrived: at most one of each lane. */
+/** Reassembles frames from their pieces. Each lane has at most one incomplete frame at a time. */
 export class PartialFrames {
   readonly #writers = windowedLanes.map(() => new ByteWriter(0));
   readonly #frameBytesMax: number;

@@ -40,10 +40,7 @@ interface WaitingHello {
 export class PeerLink {
   /** The peer. */
   readonly peer: NodeId;
-  /**
-   * Whether this node opens the connection. Of two nodes, the one with the smaller id does. Clients have no address and
-   * are never dialed.
-   */
+  /** Whether this node opens the connection. Of two nodes, the one with the smaller id does. */
   readonly dials: boolean;
   /** The connection that is up. */
   connection: Connection | undefined;
@@ -65,13 +62,16 @@ export class PeerLink {
   #certificateExpiresAtMs: number | undefined;
   #pending: Connection | undefined;
   #isAdmissionPending = false;
-  /** The newest hello. Older ones need no answer, because their connections were replaced. */
+  /**
+   * The latest hello (first handshake message) that waits to be passed to `#owner.admit`. A newer hello can simply
+   * overwrite it, because the connection of the older hello is closed and needs no answer.
+   */
   #waiting: WaitingHello | undefined;
   #cancelRetry: (() => void) | undefined;
   #stopped = true;
 
   /**
-   * @param address - The address on which it listens; empty for a client.
+   * @param address - The address on which the peer listens.
    * @param settings - Limits, clock and randomness.
    * @param owner - The transport.
    */
@@ -119,7 +119,7 @@ export class PeerLink {
       const cancel = (): void =>
         settle(definiteFailure('ABORTED', `the wait for ${peer} was aborted`), signal?.reason);
       const stopTimer = this.#settings.clock.after(timeoutMs, () => {
-        // A wait may begin before the start. Closing and removal end the waits, so a stopped link has not started.
+        // Here `#stopped` means "not started yet": a shutdown or the peer's removal would have ended this wait.
         if (this.#stopped) return settle(notStartedFailure('TIMED_OUT', this.#settings.id));
         const reason =
           this.lastFailure ??
@@ -177,9 +177,8 @@ export class PeerLink {
   }
 
   /**
-   * Requests the admission of the peer, after earlier requests for this peer are answered. A peer sends a new hello
-   * only when it has lost its earlier connection, so an earlier connection that is not up yet is closed in favour of
-   * the new one.
+   * Asks the owner whether to accept the peer, once any earlier such request has been answered. If an older connection
+   * is still in its handshake, closes it: the new hello shows that the peer has given up on that connection.
    *
    * @param connection - The connection that received the hello.
    */
@@ -244,13 +243,16 @@ export class PeerLink {
     this.#settings.onEvent({ type: 'retrying', peer: this.peer, reason, code, delayMs });
   }
 
-  /** Records that this node has refused an incoming connection with the peer's id before its admission. */
+  /** Sets `lastFailure` after this node refused an unverified incoming connection that claimed to be this peer. */
   noteRefused(remote: string, { reason }: HelloRefusal): void {
     if (this.dials || this.connection !== undefined) return;
     this.lastFailure = `refused a connection from ${remote}: ${reason}`;
   }
 
-  /** Records why a payload was dropped, or `undefined` if it was sent. The first of a run of drops causes an event. */
+  /**
+   * Records the outcome of a send: why the payload was dropped, or `undefined` if it was queued. Consecutive drops on
+   * one lane for the same reason emit only one event.
+   */
   recordDrop(lane: Lane, reason: DropReason | undefined): void {
     if (this.#dropping[lane] === reason) return;
     this.#dropping[lane] = reason;

@@ -1,12 +1,17 @@
 /**
- * Limits the bytes that are in transit on a connection. The buffers of the kernel and the network hold megabytes, which on
- * a slow link take seconds, and no heartbeat can overtake them. So the sender puts marks between its frames, the peer
- * confirms them, and the window is what the peer has confirmed during the last round trip and 100 ms. On a link with spare
- * capacity the window grows with every round trip. On a full link, about 100 ms of data wait in buffers. The constant part
- * of the window gives both directions a fair share, as in FAST TCP (Wei et al., IEEE/ACM ToN 14(6), 2006).
+ * Limits the bytes in transit on a connection. The buffers of the kernel and the network can hold megabytes. On a slow
+ * link, a heartbeat would wait behind that data for seconds.
  *
- * Receipts wait behind the peer's own data. That must look neither like a faster link nor like a longer route, or each
- * direction would answer the queue of the other with a longer one.
+ * The sender puts marks (requests for an acknowledgement) between its frames, and the peer confirms them with receipts.
+ * The window is `windowBytesMin` plus the bytes that were confirmed recently: within one round-trip time plus 100 ms.
+ * On a link with spare capacity, the window therefore grows with every round trip. On a saturated link, about 100 ms of
+ * data wait in buffers. Adding a constant lets a small window grow relatively faster than a large one, so both
+ * directions get a fair share, as in FAST TCP (Wei et al., IEEE/ACM ToN 14(6), 2006).
+ *
+ * If the peer also sends data, its receipts queue behind that data, and arrive late and in bursts. Late receipts
+ * suggest a longer round trip, and bursts suggest a faster link. Both errors would enlarge the window. The extra data
+ * would in turn delay this side's receipts, and enlarge the peer's window. So while the peer is sending, the round-trip
+ * estimate is not raised, and late receipts cap the window.
  */
 import { type Clock, DecodeError } from '@synod/core';
 import { MonotonicClock } from '@synod/core/toolkit';
@@ -14,13 +19,13 @@ import { MonotonicClock } from '@synod/core/toolkit';
 /** The bytes that were sent between a mark and the one before it. */
 interface Stretch {
   readonly bytes: number;
-  /** When the mark was sent or, once it is confirmed, when that happened. */
+  /** When the mark was sent or, for a confirmed stretch, when the receipt arrived. */
   readonly atMs: number;
 }
 
 /** A stretch whose mark is not confirmed yet. */
 interface SentStretch extends Stretch {
-  /** The bytes that were in transit when the mark was sent, including these. */
+  /** The bytes that were in transit when the mark was sent, including this stretch. */
   readonly bytesInTransit: number;
 }
 
@@ -30,11 +35,18 @@ const windowBytesMin = 16 * 1024;
 const queueMs = 100;
 const marksPerWindow = 4;
 const pieceBytesMin = 2048;
-/** Bytes without a mark count as in transit, however long ago they were sent. */
+/**
+ * A mark is sent after this many bytes even if the window is large. Without a mark, bytes that have long arrived would
+ * stay unconfirmed and keep occupying the window.
+ */
 const unmarkedBytesMax = 128 * 1024;
 /** Time after which the round trip is measured anew, because the route may have become longer, in milliseconds. */
 const roundTripAgeMsMax = 10_000;
-/** If draining shortens the round trip below this share, the link has a queue, and other connections may fill the rest. */
+/**
+ * To measure the round trip, the sender first lets its own data drain. The result is discarded if it is below this
+ * fraction of the round trip under load. Such a drop shows that the link is congested, so the result may still be
+ * inflated by the queued data of other connections.
+ */
 const steadyShare = 0.9;
 
 /** The window of one direction of a connection. */
@@ -43,22 +55,28 @@ export class SendWindow {
   readonly #unconfirmed: SentStretch[] = [];
   readonly #recent: Stretch[] = [];
   #marksConfirmed = 0;
-  /** The sum of `#recent`. */
+  /** Total bytes of the recently confirmed stretches in `#recent`. */
   #recentBytes = 0;
-  /** Limits `#recentBytes` in the window. Receipts behind the peer's data arrive together, and overstate the rate. */
+  /**
+   * Caps how much `#recentBytes` adds to the window. The cap applies while the peer's own data delays its receipts,
+   * because they then arrive in bursts and make the link look faster than it is.
+   */
   #recentBytesMax = Number.POSITIVE_INFINITY;
   #bytesInTransit = 0;
   #unmarkedBytes = 0;
-  /** The shortest round trip since the last measurement that no queue has disturbed. */
+  /** Estimated round-trip time without queueing. Any faster receipt lowers it, but only a measurement can raise it. */
   #roundTripMs = Number.POSITIVE_INFINITY;
-  /** The shortest round trip since the last `draining` began. */
+  /** Round-trip time under load: the shortest one seen since the sender last paused to let its data drain. */
   #busyRoundTripMs = 0;
-  /** Whether the peer has sent a mark since `#measuredSinceMs`. */
+  /** Whether the peer is sending data too: one of its marks has arrived since the latest measurement began. */
   #isPeerSending = false;
   #measuredSinceMs = Number.NEGATIVE_INFINITY;
   /**
-   * The step of a new measurement, which needs a mark without a queue in front of it. While `draining`, the window stays
-   * closed until all marks are confirmed. When `starting`, a mark follows a short piece, and is then `inTransit`.
+   * The phase of the current round-trip measurement, which times a mark that has no queued data ahead of it.
+   *
+   * - `draining`: the window stays closed until all earlier marks are confirmed.
+   * - `starting`: only a little data is sent, followed by the mark to be timed.
+   * - `inTransit`: that mark has been sent, and its receipt has not arrived yet.
    */
   #measurement: 'draining' | 'starting' | 'inTransit' | undefined;
 
@@ -78,7 +96,10 @@ export class SendWindow {
     return Math.min(this.#markBytes, Math.max(pieceBytesMin, this.#bytesMax - this.#bytesInTransit));
   }
 
-  /** Whether a mark must be sent now. Only a confirmed mark opens a closed window. */
+  /**
+   * Whether a mark must be sent now. Once the window closes, any unmarked bytes need a mark, so that the peer sends the
+   * receipt that reopens the window.
+   */
   get needsMark(): boolean {
     if (!this.isOpen) return this.#unmarkedBytes > 0;
     return this.#unmarkedBytes >= Math.min(this.#markBytes, unmarkedBytesMax);
@@ -97,7 +118,7 @@ export class SendWindow {
     return Math.floor((this.#measurement === 'starting' ? windowBytesMin : this.#bytesMax) / marksPerWindow);
   }
 
-  /** Shrinks the window by the confirmations that are too old to show the rate of the link. Call it before sending. */
+  /** Shrinks the window by forgetting receipts that are too old to show the link's rate. Call it before sending. */
   update(): void {
     const nowMs = this.#now();
     const oldestMs = nowMs - this.#roundTripMs - queueMs;
@@ -166,7 +187,7 @@ export class SendWindow {
     }
   }
 
-  /** Accepts the measured round trip, unless it includes the queue of the peer or of another connection. */
+  /** Accepts the measured round trip, unless data of the peer or of another connection may have delayed the receipt. */
   #endMeasurement(tookMs: number): void {
     this.#measurement = undefined;
     if (!this.#isPeerSending && tookMs >= steadyShare * this.#busyRoundTripMs) this.#roundTripMs = tookMs;

@@ -1,5 +1,5 @@
 /**
- * Frames of the handshake, which precedes all payloads. Each WebSocket message is one sealed frame (see
+ * Frames of the handshake, which precedes all payloads. Each WebSocket message is one sealed (checksummed) frame (see
  * `@synod/integrity`) whose first payload byte is its kind:
  *
  * ```text
@@ -72,13 +72,13 @@ export interface Hello extends HelloDetails {
   readonly id: NodeId;
   /** Id of the node that the sender wants to reach. */
   readonly wantedId: NodeId;
-  /** Incarnation of the node's storage. */
+  /** Identifies the node's storage. It changes if the node loses its data. */
   readonly incarnation: Incarnation;
   /** {@link nonceBytes} fresh random bytes; empty when the node has no token. */
   readonly nonce: Uint8Array;
 }
 
-/** Settings that may differ between two nodes, for example while they are changed on one node after the other. */
+/** Settings that may differ between two nodes, for example during a rolling change of the configuration. */
 export interface LinkSettings {
   /** Milliseconds between heartbeats. */
   readonly heartbeatMs: number;
@@ -199,7 +199,7 @@ function readHello(reader: ByteReader): Hello {
   return { versions: { least, greatest }, cluster, id, wantedId, incarnation, nonce, ...details };
 }
 
-/** Returns a detail of a hello as at most 250 printable ASCII characters, so that the hello fits into its frame. */
+/** Limits the `epoch` or `address` of a hello to 250 printable ASCII characters, so that the hello fits its frame. */
 function asDetail(text: unknown): string {
   return typeof text === 'string' ? printable(text).replace(/[^ -~]/g, '?') : '';
 }

@@ -1,15 +1,16 @@
 /**
  * Proves that both ends hold the cluster's token without sending it. The proof is an HMAC-SHA-256 (RFC 2104, FIPS
- * 180-4), keyed with the token, over the role of the prover and both hellos exactly as sent. The hellos contain both
- * nonces, both node ids, the cluster and the versions, so a proof is valid for one handshake only: a recorded proof
- * fails with another nonce, and a reflected one fails because it has the wrong role.
+ * 180-4), keyed with the token, over the role of the prover and the exact bytes of both hellos (each side's first
+ * handshake message). The hellos contain both nonces, both node ids, the cluster and the versions, so a proof is valid
+ * for one handshake only: a recorded proof fails with another nonce, and a reflected one fails because it has the wrong
+ * role.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { encodeUtf8, InvalidArgumentError } from '@synod/core';
 import { parseArray } from '@synod/core/toolkit';
 import { type HandshakeRole, nonceBytes } from './handshake-frames.js';
 
-/** Minimum length of a token in UTF-8, in bytes. An eavesdropper can guess tokens offline. */
+/** Minimum length of a token in UTF-8, in bytes. An eavesdropper could guess a short token offline from a proof. */
 const tokenBytesMin = 16;
 /** Maximum length of a token in UTF-8, in bytes. */
 const tokenBytesMax = 1024;

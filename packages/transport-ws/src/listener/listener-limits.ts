@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import type { Clock } from '@synod/core';
 import { addressKey, MonotonicClock } from '@synod/core/toolkit';
 
-/** A token bucket. */
+/** A token bucket (Turner, "New directions in communications", 1986, where it is called a leaky bucket). */
 export class TokenBucket {
   readonly #perSecond: number;
   readonly #burst: number;
@@ -68,9 +68,8 @@ const addressesMax = 4096;
 const trustedMax = 1024;
 
 /**
- * Rate limit for incoming connections, with one token bucket for each address and a shared one (Turner, "New directions
- * in communications", 1986, describes it as the leaky bucket). The limit is checked as soon as a TCP connection is
- * accepted, before the connection uses further resources. The caller provides the time.
+ * Rate limit for incoming connections, with one token bucket for each address and a shared one. The limit is checked as
+ * soon as a TCP connection is accepted, before the connection uses further resources.
  *
  * Once a peer has connected from an address, that address bypasses the shared bucket, so that a flood from other
  * addresses cannot keep a peer from reconnecting.
@@ -78,7 +77,7 @@ const trustedMax = 1024;
 export class HandshakeRate {
   readonly #limits: HandshakeRateLimits;
   readonly #all: TokenBucket;
-  /** In the order of their latest connection. */
+  /** The bucket of each address, least recently used first. */
   readonly #byAddress = new Map<string, TokenBucket>();
   readonly #trusted = new Set<string>();
 
@@ -133,16 +132,16 @@ function removeOldest(entries: Set<string> | Map<string, unknown>): void {
 
 /**
  * Limits the resources that unauthenticated clients can use. A connection is counted here from the moment its TCP
- * connection is accepted until it has sent a valid hello. The number and the lifetime of such connections are limited.
- * When there are too many, the oldest is closed. Idle clients therefore cannot lock out a peer: the peer's connection
- * only has to survive until its hello arrives.
+ * connection is accepted until it has sent a valid hello (the first handshake message) and, with a token, a valid
+ * proof. The number and the lifetime of such connections are limited. When there are too many, the oldest is closed.
+ * Idle clients therefore cannot lock out a peer, whose connection only has to survive until these messages arrive.
  */
 export class PendingHandshakes {
   readonly #clock: Clock;
   readonly #connectionsMax: number;
   readonly #timeoutMs: number;
   readonly #onRejected: (reason: 'CROWDED_OUT' | 'TIMED_OUT', remote: string) => void;
-  /** By address and port of the client, in order of arrival. */
+  /** The pending connections, oldest first. The key is the client's address and port. */
   readonly #connections = new Map<string, { readonly socket: Socket; readonly cancel: () => void }>();
 
   /**
