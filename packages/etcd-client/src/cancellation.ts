@@ -33,7 +33,7 @@ export const systemClock: Clock = {
   },
 };
 
-/** How long a call that can continue in the background waits for the store, in milliseconds. */
+/** How long calls such as `client.share` wait for the store before they resolve and continue in the background. */
 export const startPatienceMs = 2000;
 
 /**
@@ -52,8 +52,8 @@ export function parseOptions<Options extends CallOptions>(
 }
 
 /**
- * A signal that follows other signals. It must be ended, which detaches it from them: `AbortSignal.any` of Node 20 leaks
- * memory with a long-lived parent.
+ * An abort signal that is also aborted when any of its parent signals is. Always call `end`, which removes the
+ * listeners from the parents. It replaces `AbortSignal.any`, which leaks memory in Node 20 if a parent is long-lived.
  */
 export class Scope {
   readonly #controller = new AbortController();
@@ -77,7 +77,10 @@ export class Scope {
     return this;
   }
 
-  /** Like {@link Scope.limit}, for a wait for the store: after a blocked event loop, answers that have arrived are read first. */
+  /**
+   * Like {@link Scope.limit}, but for calls to the store. If the event loop was blocked, the limit is extended briefly,
+   * so that responses that arrived in the meantime are read before the call times out.
+   */
   limitCall(timeoutMs: number | undefined, problem: string): this {
     if (timeoutMs === undefined || this.signal.aborted) return this;
     this.#cleanUps.push(afterCallTimeout(systemClock, timeoutMs, () => this.#timeOut(timeoutMs, problem)));
@@ -95,7 +98,7 @@ export class Scope {
   }
 }
 
-/** The limits of a call that has several steps. Its time starts at the construction. */
+/** One time limit and signal for all steps of an operation. The time runs from when the object is created. */
 export class Deadline {
   readonly #signal: AbortSignal | undefined;
   readonly #timeoutMs: number;
@@ -112,12 +115,15 @@ export class Deadline {
     return { signal: this.#signal, timeoutMs: Math.max(1, Math.ceil(this.#endMs - performance.now())) };
   }
 
-  /** Waits for the application's schema, which cannot be interrupted. Rejects with `TIMED_OUT` or `ABORTED` at the limits. */
+  /**
+   * Waits for the application's schema to validate a value. Rejects with `TIMED_OUT` at the deadline, or with `ABORTED`
+   * if the signal is aborted. The validation itself cannot be interrupted.
+   */
   async validated<Value>(validation: Promise<Value>): Promise<Value> {
     const wrapped = validation.then((value) => ({ value }));
     const result = await waitAtMost(this.#endMs - performance.now(), this.#signal, wrapped);
     if (this.#signal?.aborted) throw abortError(this.#signal);
-    // No timer fires while a schema blocks the thread.
+    // Check the clock too, because the timer cannot fire while a slow validation blocks the thread.
     if (result !== undefined && performance.now() <= this.#endMs) return result.value;
     throw new EtcdError('TIMED_OUT', `a value was not validated within ${this.#timeoutMs} ms`);
   }
@@ -126,7 +132,7 @@ export class Deadline {
 /**
  * Waits for a promise, but at most for a time and until a signal is aborted.
  *
- * @param promise - Without one, this is a pause.
+ * @param promise - If omitted, the function just sleeps.
  * @returns The promise's value, or `undefined` if the wait ended before.
  */
 export function waitAtMost<Value>(

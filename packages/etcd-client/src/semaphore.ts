@@ -10,7 +10,10 @@ interface Waiter extends Deferred<void> {
 export class Semaphore {
   readonly #capacity: number;
   readonly #waiting = new Set<Waiter>();
-  /** Stays at the oldest waiter. A new iterator would have to skip the places of all that have left. */
+  /**
+   * Yields the oldest waiter. A `Set` iterator also sees elements that are added later, so it can be reused. A new
+   * iterator for each release would be slower, because it has to skip the slots of deleted elements.
+   */
   readonly #oldest = this.#waiting.values();
   #used = 0;
 
@@ -23,14 +26,14 @@ export class Semaphore {
     return this.#used === 0;
   }
 
-  /** Takes a share if any capacity is left. So a share that exceeds the capacity can be taken too. */
+  /** Takes `weight` units, or returns false if no capacity is left. The last caller may overshoot the capacity. */
   tryTake(weight = 1): boolean {
     if (this.#used >= this.#capacity) return false;
     this.#used += weight;
     return true;
   }
 
-  /** Waits for a share after {@link tryTake} has failed. Returns false if the time has passed or the signal was aborted. */
+  /** Waits for `weight` units after {@link tryTake} has failed. Returns false on timeout or abort. */
   async wait(limitMs: number, signal: AbortSignal | undefined, weight = 1): Promise<boolean> {
     const waiter = { weight, ...deferred() };
     this.#waiting.add(waiter);

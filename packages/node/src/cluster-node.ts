@@ -9,14 +9,20 @@ import type { NodeCounters, NodeStatus } from './status/node-status.js';
 
 /** Options of {@link ClusterNode.close}. */
 export interface CloseOptions {
-  /** Time limit in milliseconds. Default 15 000: closing takes at most four seconds, unless a write or the disk hangs. */
+  /**
+   * Time limit in milliseconds. Default 15 000. Closing normally takes at most 4 seconds, but a slow write, disk or
+   * `drain` function can delay it.
+   */
   readonly timeoutMs?: number | undefined;
-  /** Ends the wait. */
+  /** Aborts the wait for the shutdown. The node stops anyway. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Completes the requests in flight. Called after the leadership was transferred; it must limit its own time. Default: waits
-   * for the open calls of `submit`, `propose` and `retry`. A third of `timeoutMs`, at most 5 seconds, is kept for closing.
-   * New calls are then completed, or refused with `CLOSED` and no effect.
+   * A function that waits for the requests in flight. It is called after the leadership transfer, and must enforce its
+   * own time limit.
+   *
+   * The default waits for the pending calls of `submit`, `propose` and `retry`. It gives up early enough to leave time
+   * for the rest of the shutdown: a third of `timeoutMs` or 5 seconds, whichever is less. A call made during this wait
+   * is either executed, or refused with `CLOSED` and has no effect.
    */
   readonly drain?: (() => Promise<void>) | undefined;
 }
@@ -43,10 +49,10 @@ export interface ClusterNode<Result> {
   readonly members: NodeMembers;
   /**
    * Never resolves. Rejects when this node has stopped for good, for example because its disk has failed. A node whose
-   * state has diverged still votes, so it does not reject.
+   * state has diverged from that of the other nodes still votes, so divergence does not reject this promise.
    *
    * With `openSystemNode`, a rejection that you do not handle ends the process, unless you have called `close` or `stop`.
-   * With {@link openNode}, it never does.
+   * With {@link openNode}, an unhandled rejection of this promise never ends the process.
    */
   readonly failed: Promise<never>;
 
@@ -54,8 +60,8 @@ export interface ClusterNode<Result> {
   ready(options?: CallOptions): Promise<void>;
 
   /**
-   * Delivers a command to the leader once, from any node. Concurrent commands share rounds of the consensus protocol.
-   * The caller recognizes the result when its own state machine applies the command.
+   * Sends a command from any node to the leader, without retrying. Concurrent commands share rounds of the consensus
+   * protocol. The command's result is not returned. To get it, watch for the command in this node's state machine.
    *
    * @param command - The command. Its bytes are copied.
    * @param options - Time limit, by default five seconds plus two election timeouts, and signal.
@@ -85,19 +91,20 @@ export interface ClusterNode<Result> {
   propose(command: Uint8Array, options?: SubmitOptions): Promise<Applied<Result>>;
 
   /**
-   * Repeats an attempt while it fails without effect for a reason that passes, such as an election.
+   * Calls `attempt` again as long as it fails with a temporary error that had no effect, as during an election.
    *
-   * @param attempt - Receives the time that is left, in milliseconds. Pass it and the signal on: an attempt that outlasts them
-   * ends the call with the effect `unknown`. It must make at most one write, as its last step, because it is repeated as a whole.
+   * @param attempt - Receives the time that is left, in milliseconds. Pass this time and your signal to the calls that
+   * it makes. If an attempt keeps running after the timeout or abort, `retry` rejects with the effect `unknown`. The
+   * whole function is repeated, so it must make at most one write, as its last step.
    * @param options - Time limit, by default five seconds plus two election timeouts, and signal.
-   * @throws the attempt's other errors, TimedOutError with the last reason, AbortedError, OverloadedError when too many
-   * attempts wait, and the error with which the node has failed or ClosedError.
+   * @throws any error of `attempt` that is not retried; TimedOutError, which names the last failure; AbortedError;
+   * OverloadedError when too many attempts wait; ClosedError; or the error with which the node has failed.
    */
   retry<Value>(attempt: (timeoutMs: number) => Promise<Value>, options?: CallOptions): Promise<Value>;
 
   /**
-   * Resolves when the local state contains every command that was acknowledged, on any node, before this call. It waits
-   * through elections and through the start of this node.
+   * Resolves when the local state contains every command that was acknowledged, on any node, before this call. It keeps
+   * waiting while an election is in progress or this node is still starting.
    *
    * @param options - Time limit, by default five seconds plus two election timeouts, and signal.
    * @throws the errors of {@link ClusterNode.retry}.
@@ -108,8 +115,8 @@ export interface ClusterNode<Result> {
    * Makes a linearizable read, on any node: the answer reflects every command that was acknowledged on any node before
    * this call. It is not repeated after an election; call it within {@link ClusterNode.retry} for that.
    *
-   * @param query - Reads from the state machine, synchronously. It runs when the barrier is confirmed and this node has
-   * applied all entries up to the barrier.
+   * @param query - Reads from the state machine, synchronously. It runs when the read barrier (Raft's read index) is
+   * confirmed and this node has applied all entries up to the barrier.
    * @returns Result of `query`. If `query` throws, the promise rejects with that error.
    * @throws {@link NotLeaderError}, {@link OverloadedError}, {@link TimedOutError} or {@link AbortedError}.
    *
@@ -122,9 +129,9 @@ export interface ClusterNode<Result> {
 
   /**
    * Makes a read with bounded staleness, on any node. If the local state is known to be fresh enough, the answer is
-   * immediate and needs no message to other nodes. Otherwise the read is linearizable, like {@link ClusterNode.read}, and
-   * later bounded reads can rely on its barrier. Bounded reads are not linearizable in general: a later read on one
-   * node can return an older state than an earlier read on another node.
+   * immediate and needs no message to other nodes. Otherwise the read is linearizable, like {@link ClusterNode.read},
+   * and also proves to later bounded reads how fresh the local state is. Bounded reads are not linearizable in general:
+   * a later read on one node can return an older state than an earlier read on another node.
    *
    * @param query - Reads from the state machine, synchronously.
    * @returns Result of `query` and its maximum staleness. If `query` throws, the promise rejects with that error.
@@ -139,9 +146,10 @@ export interface ClusterNode<Result> {
 
   /**
    * Starts a task whenever this node becomes leader, and aborts its signal when the node no longer leads. A node that is
-   * cut off learns this only after an election timeout, so the task must fence its effects through the log.
+   * cut off learns this only after an election timeout, so the task can run on two nodes at once. It must therefore
+   * fence its side effects, for example with a fencing token that it has obtained through the log.
    *
-   * @param task - Its first error is reported by `process.emitWarning`.
+   * @param task - The task to run. The first error that it throws is reported by `process.emitWarning`.
    * @returns A function that aborts the task and prevents further runs.
    */
   whileLeading(task: (signal: AbortSignal) => void): () => void;
@@ -150,7 +158,8 @@ export interface ClusterNode<Result> {
    * Replaces the state machine's state by a snapshot from the leader, even if the log would suffice. Use it on a node
    * whose state is damaged, such as a node whose hash differs from that of the other nodes. Until the snapshot arrives,
    * nothing more is applied here, so calls wait; the node still votes, stores entries and acknowledges them. The call
-   * has no effect with Multi-Paxos, or on a leader: transfer the leadership first. The request ends when this node becomes leader or is closed.
+   * has no effect with Multi-Paxos. It also has no effect on a leader, so transfer the leadership first. A pending
+   * request is dropped when this node becomes leader or is closed.
    */
   requestSnapshot(): void;
 
@@ -161,10 +170,10 @@ export interface ClusterNode<Result> {
   metrics(): NodeCounters;
 
   /**
-   * Subscribes to the events of this node, such as elections and snapshots. Single writes and reads have none.
+   * Subscribes to the events of this node, such as elections and snapshots. Writes and reads are not reported.
    *
-   * @param listener - Called in the middle of a step, so it must return quickly and must not call the node. Its errors do
-   * not affect the node: the first one is reported by `process.emitWarning`.
+   * @param listener - Called while the node is updating its state, so it must return quickly and must not call the
+   * node. Its errors do not affect the node: the first one is reported by `process.emitWarning`.
    * @returns A function that ends the subscription.
    */
   onEvent(listener: (event: NodeEvent) => void): () => void;
@@ -172,8 +181,8 @@ export interface ClusterNode<Result> {
   /**
    * Shuts down so that clients see no errors: transfers the leadership if this node leads, drains, and stops.
    *
-   * @throws SynodError `TIMED_OUT` or `ABORTED`. The node is then stopped, but keeps its directory while a write may
-   * still complete. Call again to wait longer.
+   * @throws SynodError `TIMED_OUT` or `ABORTED`. The node is then stopped, but its data directory stays locked while a
+   * disk write may still complete. Call again to wait longer.
    */
   close(options?: CloseOptions): Promise<void>;
 

@@ -15,7 +15,10 @@ if (program === undefined) {
   await import(program.href);
 }
 
-/** Looks beside this package, and then in the current project, because npx may have put this package into its cache. */
+/**
+ * Finds the executable of `@synod/cluster`. Searches from this package first, and then from the current directory,
+ * because npx may run this package from its cache, outside the project.
+ */
 function findProgram(): URL | undefined {
   try {
     const manifest = load.resolve('@synod/cluster/package.json', {

@@ -65,7 +65,10 @@ export interface ClientSettings {
   readonly timeoutMs: number;
   /** Tells the application of a problem in the background. Never throws. */
   warn(subject: string, cause: unknown): void;
-  /** Like `warn`, if work of the application was not done. The diagnosis of an embedded node counts that. */
+  /**
+   * Like `warn`, for problems that affect the application's work, such as a missed run or a lost lease. The client of
+   * `embed` also reports them to the node's monitoring (`Channel.monitor`).
+   */
   jobFailed(subject: string, cause: unknown): void;
   /** Like `jobFailed`, for what a function of the application has thrown. The default warning shows its stack and causes. */
   workThrew(subject: string, thrown: unknown): void;

@@ -1,9 +1,11 @@
 /**
- * The order in which a client closes, so that no lock is given away while its work runs:
+ * Closes a client without giving away a lock that the application is still using. "Work" is a callback that the
+ * application has passed to a method such as `withLock` or `lead`. A "run" is one execution of a schedule (a cron job).
+ * Both receive an abort signal that tells them to stop. The steps are:
  *
- * 1. No more runs of schedules start. Registrations are removed, and leaders and the owners of parts are told to stop.
- *    The runs that have started finish, and can use all of the client.
- * 2. All other signals are aborted, including those of runs if the limit is near. Watches end. Leases are still renewed.
+ * 1. Service registrations are removed, and the work of `lead` and `share` is told to stop. No new runs start. Current
+ *    runs can use all of the client. This step lasts until they finish, or the time limit of `close` is near.
+ * 2. The signals of locks, sessions and unfinished runs are aborted. Watches end. Leases are still renewed.
  * 3. The work ends, and releases its locks. Then new writes are refused, and those in flight finish. Last, sessions are
  *    revoked, because the work and the writes may have used them.
  * 4. All calls are cancelled, and the renewals end. A lock that is still held expires.
@@ -16,28 +18,30 @@ import type { ClientSettings } from './settings.js';
 /** Options of `close`. A lock whose work has not ended by the limit is not released, but expires after its `ttlMs`. */
 export interface CloseOptions {
   /**
-   * Maximum time to wait for the runs of schedules, the holders of locks and the writes in flight, in milliseconds. Runs are told
-   * to stop when a fifth of it is left, but between 0.5 and 5 seconds. Default: no limit for runs and for the work of `lead` and
-   * `withLock`, and the client's `timeoutMs` for the `release` of other locks and for writes. After it, the store has half a
-   * second to confirm releases.
+   * Maximum time to wait for the runs of schedules, the holders of locks and the writes in flight, in milliseconds.
+   * Runs are told to stop ahead of this limit, by a fifth of it (at least 0.5 and at most 5 seconds). After the limit,
+   * the store gets another half second to confirm releases.
+   *
+   * Default: no limit for runs and for the work of `lead` and `withLock`. The client's `timeoutMs` limits the wait for
+   * writes, and for the application to release the locks from `lock` and `tryLock`.
    */
   readonly timeoutMs?: number | undefined;
-  /** Ends the wait as `timeoutMs` does. Runs are told to stop only then, and get half a second for it. */
+  /** Ends the wait when aborted. Unfinished runs are told to stop at that moment, and get half a second to do so. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /** Something that `close` waits for. */
 interface Holder {
-  /** What it holds, in messages. */
+  /** The name of the lock or job, for warnings. */
   readonly subject: string;
-  /** Whether its work is known to run. Otherwise the application may only have forgotten to release a lock. */
+  /** Whether the holder's work is known to be running. If false, the application may just have forgotten `release`. */
   readonly isRunning: boolean;
   readonly ended: Deferred<void>;
 }
 
-/** How long `close` waits for the store: at most, and once the caller's limit has passed. */
+/** How long `close` waits for the store to confirm releases: `most` in total, `afterLimit` past the caller's limit. */
 const cleanUpMs = { most: 3000, afterLimit: 500 };
-/** The part of the limit of `close` in which runs are told to stop, and its bounds. */
+/** How long before the time limit of `close` runs are told to stop: a `share` of that limit, within these bounds. */
 const notice = { share: 0.2, msMin: 500, msMax: 5000 };
 /** What to do if `close` waits for a long time. */
 export const closeAdvice =
@@ -51,7 +55,7 @@ export class Shutdown {
     workEnded: new Scope(),
     ended: new Scope(),
   };
-  /** Aborted at step 1, at step 2, after the work in step 3, and at step 4. */
+  /** `requested` is aborted at step 1, `begun` at step 2, `workEnded` after the writes in step 3, `ended` at step 4. */
   readonly requested = this.#steps.requested.signal;
   readonly begun = this.#steps.begun.signal;
   readonly workEnded = this.#steps.workEnded.signal;
@@ -62,7 +66,7 @@ export class Shutdown {
   readonly #cleanUps = new Set<Promise<unknown>>();
   /** Ends when the caller no longer wants to wait. */
   readonly #patience = new Scope();
-  /** Ends shortly before that. */
+  /** Ends when the runs of schedules must stop: shortly before the time limit, or at the latest with `#patience`. */
   readonly #patienceWithRuns = new Scope(this.#patience.signal);
   #hasLimit = false;
   #writesInFlight = 0;
@@ -85,12 +89,12 @@ export class Shutdown {
     this.#hasLimit ||= timeoutMs !== undefined || signal !== undefined;
     this.#patience.limit(timeoutMs, 'the work has not ended');
     const noticeMs = timeoutMs && noticeAfterMs(timeoutMs);
-    // Not with a timer, which would never fire in a test with fake timers.
+    // End the scope directly, because a timer of 0 ms would never fire in a test with fake timers.
     if (noticeMs === 0) this.#patienceWithRuns.end();
     else this.#patienceWithRuns.limit(noticeMs, 'the runs have not ended');
     if (signal?.aborted) this.#patience.end();
     const stopListening = onAbort(signal, () => this.#patience.end());
-    // Deferred, so that the listeners of the signal have run, one of which may be the caller.
+    // `#run` is deferred until all abort listeners have run. This call may itself come from one of those listeners.
     this.#closed ??= Promise.resolve().then(() => this.#run());
     this.#steps.requested.end(new EtcdError('CLOSED', 'close() was called on this client'));
     if (this.#runs.size === 0) this.#steps.begun.end(this.requested.reason);
@@ -162,7 +166,8 @@ export class Shutdown {
       warn(`close() still waits for a run of ${describeAll([...this.#runs])}`, closeAdvice);
     await waitAtMost(Number.POSITIVE_INFINITY, signal, endOf(this.#runs));
     this.#steps.begun.end(this.requested.reason);
-    // Even after the limit, so that a run that stops at once is recorded as failed, and need not be found to be lost.
+    // Wait briefly even if the time limit has passed, so that a run that stops at once can record that it failed.
+    // Without this wait, it would be recorded as lost when its lease expires.
     await waitAtMost(notice.msMin, undefined, endOf(this.#holders));
   }
 
@@ -179,15 +184,15 @@ export class Shutdown {
   }
 }
 
-/** Returns after how many milliseconds of the limit of `close` the runs of schedules are told to stop. */
+/** Returns the delay from a `close` with the time limit `limitMs` until runs are told to stop, in milliseconds. */
 export function noticeAfterMs(limitMs: number): number {
   return Math.max(0, limitMs - Math.min(Math.max(notice.share * limitMs, notice.msMin), notice.msMax));
 }
 
-/** Checks the options of `close`. The name of a signal is ignored, so that `close` can be a listener of `SIGTERM`. */
+/** Checks the options of `close`. Ignores a string, because a `SIGTERM` listener receives the signal's name. */
 export function parseCloseOptions(options: CloseOptions = {}): CloseOptions {
   if (typeof options === 'string') return {};
-  // Unlike that of a call, this limit may be 0.
+  // `close` accepts a `timeoutMs` of 0, but `parseOptions` does not, so use 1 ms.
   return parseOptions(options?.timeoutMs === 0 ? { ...options, timeoutMs: 1 } : options);
 }
 
@@ -198,7 +203,10 @@ export function waitForRelease(released: Promise<void>, limits: CallOptions | un
   return waitAtMost(timeoutMs, signal, released);
 }
 
-/** Ignores anything else than limits, because a release must never reject, and as a listener it receives the arguments of an event. */
+/**
+ * Returns `limits` if they are valid, and `{}` otherwise. A release must never reject, and it receives unrelated
+ * arguments when it is used as an event listener.
+ */
 export function limitsOfRelease(limits: CallOptions | undefined): CallOptions {
   try {
     return parseCloseOptions(limits);

@@ -1,7 +1,8 @@
 /**
- * Decides who should own each part of a share, with the aims of Kafka's sticky assignor (KIP-54): even numbers first, and then
- * as few moves as possible. Every process computes it from the same keys. Ties are broken by the order of the members, so each
- * member's number of parts stays the same while the moves are under way.
+ * Assigns the parts of a job (see `client.share`) to processes, with the aims of Kafka's sticky assignor (KIP-54):
+ * first an even distribution, then as few moves as possible. Every process computes the assignment from the same keys
+ * in the store. Ties are broken by the order of the members, so that the number of parts assigned to each member does
+ * not change while parts are moving.
  */
 
 /** A process that takes part, with the parts that it can work on. */
@@ -43,7 +44,7 @@ function lightestFirst(loads: readonly Load[]): Load[] {
   return [...loads].sort((left, right) => left.assigned.length - right.assigned.length);
 }
 
-/** Moves a part to a member that has at least two fewer. Returns whether there was one. */
+/** Moves one part to a member that has at least two parts fewer than its owner. Returns whether a part was moved. */
 function moveOne(loads: readonly Load[]): boolean {
   for (const { assigned } of [...loads].reverse())
     for (const taker of loads) {

@@ -1,9 +1,9 @@
-/** The locks, schedules and shares as tables of text, for both the command and the dashboard. */
+/** Formats locks, schedules and shares (see `client.share`) as tables, for `synod jobs` and the dashboard. */
 import { lateFromOf, type ScheduleRecord } from './schedule-record.js';
 
 /** What the applications of a store are doing. It is JSON data. */
 export interface Jobs {
-  /** Locks and elections. The first contender holds it, or the first few if it is a semaphore. */
+  /** Locks and elections. The first contender is the holder. In a semaphore, the first few contenders are. */
   readonly locks: readonly { readonly name: string; readonly contenders: readonly Contender[] }[];
   readonly schedules: readonly (ScheduleRecord & { readonly name: string })[];
   readonly shares: readonly ShareDocument[];
@@ -11,7 +11,7 @@ export interface Jobs {
 
 /** A holder or a waiter. */
 export interface Contender {
-  /** Its `value`, or its lease if that is empty. */
+  /** The value of the contender's key, or the id of its lease if the value is empty. */
   readonly who: string;
   readonly token: number;
 }
@@ -29,7 +29,7 @@ export interface JobTable {
   readonly rows: readonly Readonly<Record<string, string>>[];
 }
 
-/** Delay from which a schedule is marked, in milliseconds. */
+/** A schedule that is late by more than this many milliseconds is marked `OVERDUE`. */
 const overdueMs = 60_000;
 const namesMax = 8;
 

@@ -6,7 +6,7 @@ import { decodeListing, sharePrefix } from './share.js';
 
 /** Response to `GET /v1/jobs`. */
 export interface JobsDocument extends Jobs {
-  /** The same as text. */
+  /** The locks, schedules and shares, formatted as tables of text. */
   readonly tables: readonly JobTable[];
   /** Whether there were too many keys to read them all. */
   readonly more: boolean;
@@ -18,7 +18,10 @@ interface ShareKeys {
   readonly owners: Map<string, bigint>;
 }
 
-/** Collects keys. Those of schedules must be added in ascending order, in which the keys of runs precede the records. */
+/**
+ * Builds a `JobsDocument` from the keys passed to `add`. A schedule has one key for its record and one for each active
+ * run. Add these keys in ascending order, which puts the runs before the records that refer to them.
+ */
 export class JobOverview {
   readonly #locks = new Map<string, Contender[]>();
   readonly #schedules: JobsDocument['schedules'][number][] = [];
@@ -26,12 +29,12 @@ export class JobOverview {
   readonly #runKeys = new Set<string>();
   readonly #firstRevision: number;
 
-  /** @param firstRevision - The revision at the first read, unless all keys are read at the same one. */
+  /** @param firstRevision - The store's revision when reading began. Omit it if all keys are read at one revision. */
   constructor(firstRevision = Infinity) {
     this.#firstRevision = firstRevision;
   }
 
-  /** Ignores a key that belongs to nothing of these. */
+  /** Adds a key. Ignores it unless it belongs to a lock, a schedule or a share. */
   add(kv: Stored): void {
     const key = Buffer.from(kv.key).toString();
     try {
@@ -41,7 +44,7 @@ export class JobOverview {
       else if (isLockKey(kv) && !key.startsWith(scheduleKeys.all))
         this.#addToLock(key.slice(0, key.lastIndexOf('/')), kv);
     } catch {
-      // Another program has written the key.
+      // Skip a key that cannot be decoded: another program must have written it.
     }
   }
 
@@ -56,7 +59,8 @@ export class JobOverview {
 
   #addSchedule(name: string, { value, modRevision }: Stored): void {
     const record = recordFormat.decode(value);
-    // A newer record can have runs that started after the keys of runs were read.
+    // A run without a key has expired, unless the record changed after reading began. In that case, the run may have
+    // started after the keys of runs were read.
     const hasExpired = ({ id }: Run) =>
       modRevision <= this.#firstRevision && !this.#runKeys.has(scheduleKeys.run + id);
     if (!record.isRemoved) this.#schedules.push({ ...showingLosses(record, hasExpired), name });

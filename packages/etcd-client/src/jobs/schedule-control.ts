@@ -1,4 +1,7 @@
-/** Reads and changes schedules by name. Each change replaces the record, so it needs no process that has the schedule's code. */
+/**
+ * Reads and changes schedules by name. A change only rewrites the schedule's record in the store, so it works even if
+ * no process is running the schedule.
+ */
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue } from '@synod/core/toolkit';
 import { type CallOptions, Deadline, parseOptions } from '../cancellation.js';
@@ -73,7 +76,7 @@ export async function readForStatus(
   );
   const absent = ids.filter((_, at) => responses[at]?.responseRange?.kvs.length === 0);
   if (absent.length === 0) return record;
-  // The key of a run is also absent if the run has ended since the first read.
+  // Read the record again, because a run's key is also absent if the run ended normally after the first read.
   const current = await records.get(name, deadline.remaining);
   return current && showingLosses(current.value, ({ id }) => absent.includes(id));
 }

@@ -31,7 +31,8 @@ export async function callWork(
 ): Promise<Ending> {
   const limit = new Scope().limit(work.timeoutMs, 'it has not ended');
   const stopping = new Scope(limit.signal, job.stopping, job.connection.closing);
-  // The loss of the lease is no failure by itself: work that finishes during an outage of the store has succeeded.
+  // A run counts as failed once `stopping` is aborted. Losing the lease therefore aborts only the work's own signal, so
+  // that work that finishes during an outage of the store still counts as successful.
   const scope = new Scope(stopping.signal, ticket.lease.signal);
   const { attempt, isManual } = run;
   const scheduledAt = new Date(run.scheduledAt);
@@ -40,7 +41,7 @@ export async function callWork(
   const failure = await (work.timeoutMs === undefined ? settled : abandonAfter(limit.signal, settled));
   for (const each of [scope, stopping, limit]) each.end();
   if (failure === undefined) return { outcome: 'succeeded', endedAt: Date.now() };
-  // Without the attempt, the warning of a retry would be dropped as a repetition.
+  // Include the attempt number, because a warning with the same text as the previous one would be suppressed.
   const which = attempt === 1 ? 'the run' : `attempt ${attempt} of the run`;
   const subject = `${which} of ${job.subject} for ${scheduledAt.toISOString()} has failed`;
   job.connection.settings.workThrew(subject, failure.error);
@@ -58,7 +59,7 @@ async function failureOf(
   } catch (error) {
     if (!stopping.aborted || !isInterruption(error, stopping)) return { error };
   }
-  // Nothing shows whether work that returns after the signal is complete.
+  // Work that returns after it was told to stop may be incomplete, so it counts as failed.
   return stopping.aborted ? { error: describeStop(stopping) } : undefined;
 }
 

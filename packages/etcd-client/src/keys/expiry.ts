@@ -22,8 +22,8 @@ export function parseExpiry({
 }
 
 /**
- * Returns the id of a new lease. The client chooses it, because an embedded node that restarts revokes the leases whose ids it
- * has chosen for its earlier process.
+ * Grants a lease and returns its id. The id is chosen here, not by the store. A store that is embedded in this process
+ * ties the leases whose ids it chooses to the process, so a restart would delete the key early.
  */
 export async function grantExpiry(
   connection: Connection,
@@ -38,13 +38,13 @@ export async function grantExpiry(
       { isRepeatable: true, signal, timeoutMs },
     );
   } catch (error) {
-    // An earlier attempt has been applied.
+    // If the lease already exists, an earlier attempt of this call has created it, which counts as success.
     if (!describeThrown(error).includes('lease already exists')) throw error;
   }
   return ID;
 }
 
-/** Revokes the lease of a write that was refused. It would take memory in the store until it expires. */
+/** Revokes the lease of a refused write, so that the lease does not occupy the store's memory until it expires. */
 export function revokeUnused(connection: Connection, ID: bigint): void {
   connection.call('LeaseRevoke', { ID }, { isRepeatable: true }).catch(() => {});
 }

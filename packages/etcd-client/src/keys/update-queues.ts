@@ -1,6 +1,6 @@
 /**
- * The updates that wait in the process. Of several concurrent attempts to update a key, only one can succeed, so a client
- * runs its updates of each key one at a time.
+ * In-process queues for `keys.update`. Of several concurrent compare-and-set attempts on a key, only one can succeed,
+ * so a client runs its updates of each key one at a time.
  */
 import { waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
@@ -36,10 +36,10 @@ export class UpdateQueues {
   }
 
   /**
-   * Waits until the earlier updates of a key have ended. Returns a function that must be called once, when this one has ended.
+   * Waits until the earlier updates of a key have ended. Returns a function to call once, after the caller's update.
    *
    * @param key - The key with its prefix.
-   * @param signal - Ends the wait, which then rejects with the effect `none`.
+   * @param signal - Cancels the wait. The call then rejects with an error whose `effect` is `none`.
    * @param timeoutMs - The time limit of the update. The caller aborts `signal` when it has passed.
    */
   async enter(key: string, signal: AbortSignal, timeoutMs: number): Promise<() => void> {

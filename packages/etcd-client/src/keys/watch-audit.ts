@@ -1,12 +1,14 @@
 /**
- * Checks a watch with reads, when a proxy sends the client's proofs of progress to other members than the watch. Those proofs
- * say nothing about it, and `etcd grpc-proxy` keeps its watches on a member that no longer works.
+ * Detects a stalled watch behind a proxy. The client normally checks its server with periodic linearizable reads,
+ * called proofs. But a proxy can send the proofs to one member and the watch to another, and `etcd grpc-proxy` keeps
+ * its watches on a member that no longer works. So if the proofs and the watch are served by different members, the
+ * audit reads the watched range and looks for changes that the watch has not reported.
  */
 import type { Connection } from '../connection/connection.js';
 import { hasCode } from '../errors.js';
 import { type KeyRange, revisionOf } from './ranges.js';
 
-/** The checks of one watch, across its streams. */
+/** The audit of one watch. It is kept when the watch reconnects. */
 export class WatchAudit {
   /** The member that serves the stream; 0 if that is not known. */
   member = 0n;
@@ -17,7 +19,7 @@ export class WatchAudit {
   readonly #signal: AbortSignal;
   /** The watch has reported all changes through this revision, or there were none. */
   #revision: number;
-  /** Whether the last read has found a later change. */
+  /** Whether the last read found a change after `#revision`. */
   #isBehind = false;
   #isReading = false;
 
@@ -35,7 +37,10 @@ export class WatchAudit {
     this.#isBehind = false;
   }
 
-  /** Takes the member of a proof. Returns false if a change that the previous check has found is still not reported. */
+  /**
+   * Called periodically with the member that answered the last proof. Returns false if the watch has stalled: it still
+   * has not reported a change that the previous check found.
+   */
   check(provenMember: bigint): boolean {
     if (provenMember === this.member || this.isReaderBusy || this.#isReading) return true;
     const wasBehind = this.#isBehind;
@@ -44,7 +49,7 @@ export class WatchAudit {
     return !wasBehind;
   }
 
-  /** A write leaves a later revision, and a deletion without one changes the number of keys. */
+  /** Looks for changes after `#revision`. A put shows as a higher `modRevision`, a deletion as a lower key count. */
   async #read(): Promise<void> {
     const range = this.#range;
     const since = this.#revision;

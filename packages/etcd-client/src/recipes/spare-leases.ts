@@ -1,6 +1,7 @@
 /**
  * Leases whose lock was released, kept briefly for the client's next lock. That lock then needs two replicated writes
- * instead of three. A spare lease has no keys and is not renewed, and only one attempt has it at a time.
+ * (put, delete) instead of three (grant, put, revoke). A spare lease has no keys and is not renewed, and only one lock
+ * attempt uses it at a time.
  */
 import { onAbort } from '@synod/core/toolkit';
 import { waitAtMost } from '../cancellation.js';
@@ -28,9 +29,12 @@ interface Spare {
 
 /** Longest time after its grant for which a lease is used again, in milliseconds. */
 const reuseMsMax = 2500;
-/** The leases of a larger burst of locks are revoked at their release. */
+/** Maximum number of spare leases. Further leases are revoked when their lock is released. */
 const sparesMax = 32;
-/** How long `close()` waits for a revocation, in milliseconds. Nothing depends on it, so it must not cause a warning. */
+/**
+ * How long a closing client waits for the revocation of a spare, in milliseconds. It is shorter than the wait after
+ * which `client.close()` warns about unconfirmed releases, so spares do not cause that warning.
+ */
 const closeWaitMs = 400;
 const byConnection = new WeakMap<Connection, SpareLeases>();
 
@@ -54,8 +58,9 @@ export class SpareLeases {
   }
 
   /**
-   * Records the release of a lock, and returns whether its lease is worth keeping. If no lock takes it, its revocation
-   * is a fourth write. So it is not kept after a rare lock, nor once half of its time for reuse has passed.
+   * Records the release of a lock, and returns whether its lease is worth keeping. A spare that is never reused costs
+   * an extra write to revoke. So a lease is kept only if the previous release was less than `reuseMsMax` ago, and more
+   * than half of the lease's reuse period remains.
    */
   noteRelease(grant: Grant): boolean {
     const nowMs = performance.now();
@@ -75,11 +80,11 @@ export class SpareLeases {
     return true;
   }
 
-  /** Removes and returns a lease with a time to live. Somebody else may have revoked it. */
+  /** Removes and returns a spare that was requested with the TTL `askedMs`. Somebody else may have revoked it. */
   take(askedMs: number): Grant | undefined {
     for (const spare of this.#spares) {
       const { grant } = spare;
-      // After a blocked event loop, the timer may not have fired yet.
+      // Check the clock too: if the event loop was blocked, the timer that revokes an old spare may not have fired yet.
       if (grant.askedMs !== askedMs || grant.epoch.aborted || performance.now() >= reusableUntil(grant))
         continue;
       this.#remove(spare);
@@ -106,7 +111,10 @@ export class SpareLeases {
   }
 }
 
-/** A lease is not used again once its renewal is due, so its next holder has as much time left as any other. */
+/**
+ * Returns the time until which a lease may be reused. Spares are not renewed, so this is no later than when the first
+ * renewal is due. The next holder therefore has as much of the TTL left as with a regularly renewed lease.
+ */
 function reusableUntil({ sentAtMs, renewalAtMs }: Grant): number {
   return Math.min(sentAtMs + reuseMsMax, renewalAtMs);
 }

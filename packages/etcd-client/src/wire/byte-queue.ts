@@ -6,7 +6,7 @@ const empty = Buffer.alloc(0);
 export class ByteQueue {
   /** The queued bytes. */
   bytes: Buffer = empty;
-  /** The queue's own buffer; `bytes` ends at offset `#end` in it. Empty while `bytes` is part of a chunk. */
+  /** Buffer in which chunks are joined; `bytes` ends at offset `#end` in it. Empty unless `bytes` is a copy. */
   #storage = empty;
   #end = 0;
 

@@ -33,7 +33,7 @@ export class BackwardWriter {
     this.varint(value.length);
   }
 
-  /** Adds uninitialized bytes at the start, and returns their offset in `buffer`, which this may replace. */
+  /** Prepends `count` uninitialized bytes, and returns their offset in `buffer`. May reallocate `buffer`. */
   reserve(count: number): number {
     const { buffer, length } = this;
     this.length += count;
@@ -108,7 +108,7 @@ export class Reader {
     }
   }
 
-  /** Returns the position before. */
+  /** Advances by `count` bytes, and returns the previous position. */
   #skip(count: number): number {
     const { position } = this;
     if (position + count > this.end) throw new Error('unexpected EOF');

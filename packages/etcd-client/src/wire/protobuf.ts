@@ -51,7 +51,7 @@ export function encodedSize<Name extends MessageName>(name: Name, message: Wire<
 /**
  * Encodes a message with the prefix of gRPC.
  *
- * @param copy - Copies the result out of a buffer that the next call overwrites.
+ * @param copy - Called to copy the frame if it lies in the shared buffer, which the next call overwrites.
  */
 export function encodeFrame(
   type: MessageType,

@@ -203,7 +203,10 @@ export class MessageFactory {
     return message;
   }
 
-  /** Counts a field or an element of a list, which may repeat without limit. Throws like {@link create}. */
+  /**
+   * Counts a decoded field or list element, and throws like {@link create} if there are too many. Limiting messages is
+   * not enough, because a single message can repeat a field any number of times.
+   */
   countField(): void {
     if (++this.#fields > fieldsPerMessage * this.#messagesMax) throw tooManyOperations();
   }

@@ -1,7 +1,8 @@
 /**
- * What a node does while its state differs from that of the other nodes, or may differ. It refuses calls, takes and
- * sends no snapshots, and gives up the leadership, but it still votes. A mark makes this survive a restart. It ends when
- * a comparison confirms the state (see `state-check.ts`), or when a peer's snapshot has replaced it.
+ * Handles a diverged node: one whose state differs, or may differ, from that of the other nodes. The node refuses
+ * calls, takes and sends no snapshots, and gives up the leadership, but it still votes. A mark (a durable flag in the
+ * storage) keeps it diverged across restarts. The divergence ends when a comparison of the nodes' digests confirms the
+ * state (see `state-check.ts`), or when a peer's snapshot has replaced the state.
  */
 
 import { type EngineKind, type LogIndex, type NodeId, votersOf } from '@synod/core';
@@ -37,12 +38,12 @@ const transferRetryTicks = 20;
 
 /** The divergence of one node. */
 export class Divergence {
-  /** Whether to ask for comparisons until one has either confirmed or rejected the state. */
+  /** Set when the node restarts with the mark. Cleared when the divergence ends or a comparison rejects the state. */
   needsComparison = false;
   /** Members that counted as diverged after their last comparison. */
   readonly divergedMembers = new Set<NodeId>();
   readonly #deps: Dependencies;
-  /** Index of the snapshot that was stored when the node was opened. A newer one to restore comes from a peer. */
+  /** Index of the snapshot on disk when the node was opened. A restored snapshot with a higher index is a peer's. */
   readonly #recoveredIndex: LogIndex;
   /** Number of ticks for which this node has been a diverged leader. */
   #leaderTicks = 0;
@@ -52,7 +53,7 @@ export class Divergence {
     this.#recoveredIndex = recoveredIndex;
   }
 
-  /** Continues a divergence from before the restart, until a comparison has confirmed the state. */
+  /** If the node was diverged before its restart, treats it as diverged until a comparison confirms its state. */
   recover(): void {
     const mark = this.#deps.marks.get(markName);
     if (mark === undefined) return;
@@ -68,12 +69,12 @@ export class Divergence {
     void this.#begin(index).then(() => this.#deps.applied.divergence !== undefined && emit());
   }
 
-  /** Must be called when the snapshot through an index has replaced the state. */
+  /** Must be called after the snapshot at `index` has replaced the state. A peer's snapshot ends the divergence. */
   restored(index: LogIndex): void {
     if (index > this.#recoveredIndex && this.#deps.lifecycle.isRunning) this.end();
   }
 
-  /** Lets the node answer again. */
+  /** Ends the divergence, so that the node serves calls again. */
   end(): void {
     if (this.#deps.applied.divergence === undefined) return;
     const { marks, events } = this.#deps;
@@ -84,8 +85,8 @@ export class Divergence {
   }
 
   /**
-   * Transfers the leadership away from a diverged node, which as leader refuses all writes of the cluster. The node must
-   * be able to win elections, because it may be the only running voter that has all committed entries.
+   * Transfers the leadership away if this node has diverged, because a diverged leader refuses all writes. The node
+   * cannot simply stay out of elections: it may be the only running voter that has all committed entries.
    */
   tick(): void {
     const { applied, driver } = this.#deps;
@@ -102,7 +103,7 @@ export class Divergence {
     if (target !== undefined) driver.step({ type: 'transferLeadership', to: target.id });
   }
 
-  /** Resolves when the divergence is recorded. */
+  /** Marks this node as diverged and fails its pending calls. Resolves when the mark is stored. */
   #begin(index: LogIndex): Promise<void> {
     const { id, engineKind, applied, digest, reads, proposals, taker, marks } = this.#deps;
     const awaitsComparison = this.needsComparison && digest !== undefined;
@@ -114,7 +115,7 @@ export class Divergence {
     );
     applied.divergence = error;
     reads.endAll(error);
-    // Their results would come from the wrong state.
+    // Fail the pending proposals too, because their results would be computed from the diverged state.
     proposals.endAll(error);
     void taker.abandon('the state has diverged');
     return marks.set(markName, String(error.index));

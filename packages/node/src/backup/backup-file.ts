@@ -55,7 +55,7 @@ async function* readBackupFile(file: string): AsyncGenerator<Uint8Array> {
 }
 
 /**
- * Validates every byte of a backup, and replaces the state of a machine with its content. This also verifies a backup.
+ * Replaces the state of `machine` with the content of a backup. It checks every byte, so use it to verify backups too.
  *
  * @param source - Path of the file, or its bytes.
  * @throws {@link BackupDamagedError} when the backup is damaged.
@@ -75,7 +75,7 @@ async function readInto(machine: RestorableMachine, source: string | Chunks, sig
   let offset = 0;
   const reader = new BackupReader({
     header: ({ machineKind }) => checkKind('the backup', machineKind, machine.machineKind),
-    // A state machine may keep the chunk.
+    // Copy the chunk, because it is valid only during this call and the state machine may keep it.
     chunk: (state) => restore.write(new Uint8Array(state)),
   });
   try {

@@ -1,7 +1,8 @@
 /**
- * Writes backups at an interval, and deletes the oldest ones. The names of the files are the only state, so a restart
- * neither skips nor repeats a backup. They have the node and its epoch, so several nodes can share a directory, and a
- * restored or emptied cluster never deletes the backups of the one before.
+ * Writes backups at an interval, and deletes the oldest ones. The time of the last backup is read from the file names,
+ * so a restart neither skips nor repeats a backup. Each name also contains the node's id, so several nodes can share a
+ * directory. The name contains the cluster's epoch too: an id that changes when the cluster is restored or founded
+ * again. A new cluster therefore never deletes the backups of its predecessor.
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
@@ -32,8 +33,8 @@ export async function runBackups(
       const prefix = `${node.id}-${node.epoch}-`;
       await fs.mkdir(directory, { recursive: true, mode: ownerOnly.directory });
       const listed = await listBackups(directory, prefix);
-      // A backup from the future was written before the clock was set back. It must neither delay the next one nor
-      // outlast later ones.
+      // A backup has a time in the future if the clock was set back after it was written. Ignore such backups when
+      // timing the next one, and treat them as the oldest, so that they are deleted first.
       const past = listed.filter(({ atMs }) => atMs <= Date.now());
       const older = [...listed.slice(past.length), ...past];
       schedule.newestMs = past.at(-1)?.atMs;

@@ -1,8 +1,14 @@
-/** Chooses the number from which a new epoch continues. */
+/**
+ * Chooses the number from which the log index and counters such as fencing tokens continue after a restore or a quorum
+ * recovery. Each of these begins a new epoch (a new history of the cluster), which must not reuse numbers.
+ */
 import { InvalidArgumentError, type LogIndex } from '@synod/core';
 import { emitWarning } from '@synod/core/toolkit';
 
-/** No cluster applies this many commands in a millisecond. The numbers stay below 2^52 until the year 2112. */
+/**
+ * A new epoch starts at `Date.now()` times this factor. No cluster applies this many commands per millisecond, so its
+ * log index stays below the start of any later epoch. The numbers stay below 2^52 until the year 2112.
+ */
 const numbersPerMs = 1000;
 
 /**
@@ -10,8 +16,9 @@ const numbersPerMs = 1000;
  * lost nodes have got, or whether the same backup was restored before.
  *
  * @param index - The last log index in the data.
- * @param createdMs - When the data was copied, if known. It corrects a clock that is behind, with a warning.
- * @throws InvalidArgumentError when the clock is behind the one that began an earlier epoch.
+ * @param createdMs - When the data was copied, if known. If the clock shows an earlier time, the function emits a
+ * warning and uses `createdMs` in place of the clock.
+ * @throws InvalidArgumentError when the number would not be above `index` and below 2^52, as with a wrong clock.
  */
 export function firstNumberAfter(index: LogIndex, createdMs = 0): number {
   const first = Math.max(Date.now(), createdMs + 1) * numbersPerMs;

@@ -1,4 +1,4 @@
-/** The calls that wait for a leader, or for another leader. */
+/** Pending calls that wait until a leader is known or, after a leadership transfer, until another node leads. */
 import { type Clock, type NodeId, type Refusal, SynodError } from '@synod/core';
 import { refusalError } from '../contracts/errors.js';
 import type { Limits } from '../settings/limits.js';
@@ -30,7 +30,11 @@ export class LeaderWaits {
     return this.#calls.size;
   }
 
-  /** @param transfer - Requests a transfer, unless the options are invalid. The call then waits for another node. */
+  /**
+   * Waits until `changed` reports a leader. With `transfer`, that leader must be a node other than this one.
+   *
+   * @param transfer - Starts the transfer. Not called if the options are invalid or the signal is already aborted.
+   */
   wait(options: CallOptions, transfer?: () => void): Promise<NodeId> {
     return new Promise((resolve, reject) => {
       const call = { isTransfer: transfer !== undefined, resolve, reject };
@@ -58,7 +62,7 @@ export class LeaderWaits {
   }
 }
 
-/** The engine goes on with a transfer that its caller no longer waits for. */
+/** Copies the error and sets its `effect` to `unknown`, because a transfer may continue after a timeout or abort. */
 function unknownTransfer({ code, message, retryable, cause }: SynodError): SynodError {
   return new SynodError({ code, message, retryable, cause, effect: 'unknown' });
 }

@@ -3,10 +3,18 @@ import { type Clock, type Effect, SynodError } from '@synod/core';
 import { afterCallTimeout, onAbort } from '@synod/core/toolkit';
 import { type CallOptions, checkCall } from './call-table.js';
 
-/** Time in which work can react to the signal itself, even if it waits for a batch, in milliseconds. */
+/**
+ * Delay between an abort and the rejection with `ABORTED`, in milliseconds. The work may listen to the same signal. The
+ * delay lets the work reject first with its own error, even if it is still waiting in a batch of requests
+ * (`BatchWindow`).
+ */
 const abortGraceMs = 10;
 
-/** Checks the options of a call, and runs its work within their limits. `effect` is that of giving up. */
+/**
+ * Checks `options`, starts `work`, and waits for it until the time limit passes or the signal is aborted.
+ *
+ * @param effect - The `effect` of the timeout or abort error: `unknown` if the work may change something.
+ */
 export async function limitCall<Value>(
   { platform }: { readonly platform: { readonly clock: Clock } },
   what: string,
@@ -20,9 +28,9 @@ export async function limitCall<Value>(
 }
 
 /**
- * Settles like `work`, or rejects with `TIMED_OUT` or `ABORTED`. Work that follows the same signal reports its own error.
+ * Settles like `work`, or rejects with `TIMED_OUT` or `ABORTED`. The work itself is not stopped.
  *
- * @param error - What was waited for, the effect of giving up, and what to do after a timeout.
+ * @param error - Parts of those errors: the name of the operation, the error's `effect`, and advice for a timeout.
  */
 export function limitWait<Value>(
   clock: Clock,

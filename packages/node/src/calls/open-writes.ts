@@ -3,7 +3,7 @@ import type { Clock, NodeId } from '@synod/core';
 import { ClosedError } from '../contracts/errors.js';
 import { sleep } from '../tasks/sleep.js';
 
-/** Interval at which a closing node checks whether they have finished, in milliseconds. */
+/** Interval at which a closing node checks whether its writes have finished, in milliseconds. */
 const pollMs = 5;
 
 /** The open calls of `submit`, `propose` and `retry` on one node. */
@@ -17,7 +17,10 @@ export class OpenWrites {
     this.#id = id;
   }
 
-  /** Runs one write. A closing node accepts it while a call of `retry` is open, because it may belong to that call. */
+  /**
+   * Runs one write. A closing node refuses new writes, except while a call of `retry` is in progress, because the write
+   * may be one of that call's attempts.
+   */
   run<Value>(write: () => Promise<Value>): Promise<Value> {
     if (this.#refusal !== undefined && this.#retries === 0) return Promise.reject(this.#refusal);
     const outcome = write();
@@ -37,7 +40,7 @@ export class OpenWrites {
     }
   }
 
-  /** Refuses new calls, and waits for the open ones, until the clock reaches `endMs` or the node has ended. */
+  /** Refuses new calls and waits for the open ones. Stops waiting at the time `endMs`, or when the node has ended. */
   async drain(clock: Clock, endMs: number, ended: AbortSignal): Promise<void> {
     this.#refusal = new ClosedError(`node ${this.#id}`);
     while (this.#writes + this.#retries > 0 && clock.now() < endMs && !ended.aborted)

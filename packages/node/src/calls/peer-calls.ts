@@ -1,7 +1,8 @@
 /**
  * Named calls between nodes, over the transport that the consensus engine uses. A transport may lose, duplicate and
- * reorder payloads. So each call has a number, and a node ignores a call unless its number is the highest so far from
- * that start of the caller. A handler therefore runs at most once for a call, and in the order of the calls.
+ * reorder payloads. So each call carries a sequence number and the caller's start id, a random number that changes at
+ * each restart. The receiver ignores a call unless its sequence number is the highest so far for that start id. A
+ * handler therefore runs at most once for a call, and in the order of the calls.
  */
 import {
   type ByteReader,
@@ -32,8 +33,9 @@ import { type CallOptions, checkCall } from './call-table.js';
 import { limitWait } from './limit-wait.js';
 
 /**
- * Answers a call. If it throws a SynodError, the caller gets its code and message. The effect is `unknown`, unless
- * that is a `CallRefusedError`. The first other error also causes a process warning, with its stack.
+ * Answers a call. If it throws a SynodError, the caller gets its code and message. Throw a `CallRefusedError` to
+ * say that nothing was changed. Any other error has the effect `unknown`: the call may have changed something. The
+ * first time that the handler throws such an error, the process emits a warning with the stack.
  *
  * @param request - A view that is valid only until the handler returns or first waits, so copy what you keep.
  * @param timeoutMs - The caller's time limit in milliseconds.
@@ -54,32 +56,35 @@ interface OpenCall {
   readonly ignoreSignal: () => void;
 }
 
-/** Type 0 was a call without its time limit. It is not reused, so that no request is read from the wrong offset. */
+/** Message types. 0 was an older call format without a time limit. If 0 were reused, such calls would be misparsed. */
 const types = { answer: 1, failure: 2, call: 3 } as const;
 /** Time between two checks of the open calls, in milliseconds. */
 const checkMs = 50;
 const timeoutMsDefault = 5000;
 /** Maximum total size of the calls that wait for room in the transport's queues, in bytes. */
 const unsentBytesMax = 64 * 2 ** 20;
-/** A longer answer must not delay heartbeats, so it is sent in the lane `request`. */
+/** Answers above this size use the transport's `request` lane (send queue), where they do not delay heartbeats. */
 const shortAnswerBytesMax = 1024;
-/** Number of starts of other nodes whose highest call number is remembered. */
+/** Maximum number of start ids for which the highest sequence number is remembered. */
 const startsMax = 1024;
-/** Errors that are final for the node that answers, but not for the caller, which can ask another node. */
+/** Error codes of a node that no longer serves calls. A remote caller gets `PEER_STOPPED` and can try another node. */
 export const stoppedCodes: readonly string[] = ['CLOSED', 'REPLICA_FAILED', 'STATE_DIVERGED'];
 
 /** The calls of one node. */
 export class PeerCalls {
   readonly #platform: Platform;
-  /** Identifies the founding members. Nodes that differ in them are not in one cluster. */
+  /** Hash of the cluster's initial members. A call with a different hash comes from another cluster and is refused. */
   #cluster = 0;
-  /** Identifies this start of the node, so that a late answer to a call from before a restart is ignored. */
+  /** This node's start id. Answers repeat it, so that a late answer to a call from before a restart is ignored. */
   readonly #start: number;
   readonly #handlers = new Map<string, PeerCallHandler>();
   readonly #open = new Map<number, OpenCall>();
-  /** Highest call number by the start of the caller. */
+  /** Highest sequence number received so far, keyed by the caller's start id. */
   readonly #highest = new Map<number, number>();
-  /** Payloads that wait for room, by peer and call number. If they were refused, later calls would overtake their retry. */
+  /**
+   * Calls that wait for room in the transport's queue, by peer and sequence number. Keeping them here preserves their
+   * order: if a call were rejected instead, later calls could be sent before its caller retries it.
+   */
   readonly #unsent = new Map<NodeId, Map<number, Uint8Array>>();
   #unsentBytes = 0;
   readonly #writer = new ByteWriter(1024);
@@ -113,7 +118,8 @@ export class PeerCalls {
       try {
         return await handler(request, from, timeoutMs);
       } catch (error) {
-        // The caller can be a handler on this node, which must not pass the refusal on as its own.
+        // A `CallRefusedError` says that this handler has changed nothing. The caller may be another handler on this
+        // node, which could rethrow the error after changes of its own. So convert it to a plain SynodError.
         if (isCallRefusal(error)) throw new SynodError(error);
         warn(error);
         throw withUnknownEffect(error);
@@ -122,8 +128,8 @@ export class PeerCalls {
   }
 
   /**
-   * Like {@link PeerCalls.handle}, for Synod's own handlers: the caller gets the effect of every SynodError. So a handler
-   * that has changed something must not pass on a later error whose effect is `none`.
+   * Like {@link PeerCalls.handle}, for Synod's own handlers. A thrown SynodError reaches the caller with its `effect`
+   * unchanged. So once a handler has changed something, it must not throw an error whose effect is `none`.
    *
    * @internal
    */
@@ -241,7 +247,8 @@ export class PeerCalls {
     }
     const unsent = this.#unsent.get(to);
     if (unsent === undefined) {
-      // Forwarded commands must not delay acknowledgements. All calls share the lane, because they must keep their order.
+      // Calls can carry commands that are forwarded to the leader. They use the `request` lane, so that they do not
+      // delay the engine's acknowledgements. Small calls use it too, because all calls must stay in order.
       if (transport.send(to, payload, 'request')) return;
       if (!transport.connected().includes(to) || ![...this.#open.values()].some((call) => call.to === to))
         throw retryable('NOT_CONNECTED', `${to} is not connected, or the queue to it is full`);
@@ -269,7 +276,7 @@ export class PeerCalls {
     return true;
   }
 
-  /** Forgets a call, and returns what it may have done. */
+  /** Removes an open call and returns its effect: `none` if it was never sent, otherwise `unknown`. */
   #remove(number: number, { to, ignoreSignal }: OpenCall): Effect {
     ignoreSignal();
     this.#open.delete(number);
@@ -358,7 +365,7 @@ export class PeerCalls {
   }
 }
 
-/** The handler has run, so the error must not say that the call had no effect. */
+/** Checks that a handler returned bytes. The error has the effect `unknown`, because the handler has already run. */
 function checkAnswer(answer: Uint8Array): Uint8Array {
   try {
     return parseBytes(answer, 'the answer of the handler');

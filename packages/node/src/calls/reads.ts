@@ -1,6 +1,6 @@
 /**
- * Linearizable reads. All reads of one turn share one read barrier of the engine and then wait until the state machine
- * has applied all entries up to the barrier (Raft §8; dissertation §6.4).
+ * Linearizable reads. Reads of the same mode in one event-loop turn share one read barrier (read index) of the engine.
+ * They wait until the state machine has applied all entries up to the barrier (Raft §8; dissertation §6.4).
  *
  * Each confirmed barrier also shows how fresh the local state is: the state contains everything that was committed
  * before the barrier was requested. Reads with bounded staleness use this. The age of the state is measured on this
@@ -76,7 +76,7 @@ interface ReadableState {
   readonly isReadable: boolean;
 }
 
-/** Time for which a barrier without reads is kept, in milliseconds. */
+/** Time limit of a probe, in milliseconds. A probe is a barrier without reads that tests if the node makes progress. */
 const probeMsMax = 10_000;
 const modes: readonly ReadMode[] = ['index', 'lease', 'quorum'];
 
@@ -225,7 +225,7 @@ export class Reads {
     }
   }
 
-  /** Rejects all reads, because the node has ended or diverged. */
+  /** Rejects all reads, because the node has stopped or its state differs from that of the other nodes. */
   endAll(error: SynodError): void {
     for (const mode of modes) this.#queued[mode] = [];
     this.#barriers.clear();

@@ -1,4 +1,4 @@
-/** Repeats requests through elections and restarts. This is the one rule for when a request is repeated. */
+/** Retries requests that fail temporarily, as during an election or restart, and decides which errors allow a retry. */
 import { type Clock, isSynodError, type SynodError } from '@synod/core';
 import { onAbort } from '@synod/core/toolkit';
 import {
@@ -12,11 +12,17 @@ import type { Platform } from '../contracts/platform.js';
 import { WorkQueue } from '../tasks/scheduler.js';
 
 const delayMsMax = 40;
-/** Pause while the node is not admitted, in milliseconds. Its admission and its first leader end the pause earlier. */
+/**
+ * Pause between attempts while the peers have not yet admitted this node to the cluster, in milliseconds. `wake` ends
+ * the pause early when the node is admitted or learns of a leader.
+ */
 const admissionPauseMs = 1000;
 /** Maximum number of requests that wait for their next attempt. */
 const waitingMax = 16_384;
-/** With more requests in progress, only some continue in each turn, because one event can settle all attempts. */
+/**
+ * Above this number of running requests, the scheduler spreads their continuations over several event-loop turns. One
+ * event, such as an election, can settle all attempts at once, and resuming them together would block the event loop.
+ */
 const unpacedMax = 1024;
 
 /** The requests of one node that wait for their next attempt. */
@@ -28,14 +34,14 @@ export class Retries {
   readonly #settled: WorkQueue;
   #running = 0;
 
-  /** @param ended - Rejects all requests with its reason. */
+  /** @param ended - Aborted when the node stops. Requests then reject with its reason instead of trying again. */
   constructor({ clock, scheduler }: Pick<Platform, 'clock' | 'scheduler'>, ended: AbortSignal) {
     this.#clock = clock;
     this.#ended = ended;
     this.#settled = new WorkQueue(scheduler);
   }
 
-  /** Implements `ClusterNode.retry`. */
+  /** Repeats `attempt` while it fails with a temporary error that had no effect. Implements `ClusterNode.retry`. */
   async run<Value>(
     attempt: (timeoutMs: number) => Promise<Value>,
     timeoutMs: number,
@@ -90,7 +96,7 @@ export class Retries {
   }
 }
 
-/** Returns whether a retryable error does not pass within the time of a request, or would be worsened by a retry. */
+/** Returns whether to give up on a retryable error: its cause outlasts a request, or retrying would make it worse. */
 function isLasting(error: SynodError): boolean {
   if (error instanceof StateDivergedError) return !error.awaitsComparison;
   return isOverLimit(error) || error.code === 'STATE_DIVERGED';

@@ -48,7 +48,7 @@ export function readAddress(address: string | undefined): NodeUrls {
   return { ...(peer === undefined ? {} : { peer }), ...(client === undefined ? {} : { client }) };
 }
 
-/** Returns addresses under the names that a member list uses. */
+/** Renames `peer` and `client` to `address` and `clientUrl`, the field names in a member list. */
 export function memberFields({ peer, client }: NodeUrls): { address?: string; clientUrl?: string } {
   return {
     ...(peer === undefined ? {} : { address: peer }),
@@ -56,7 +56,10 @@ export function memberFields({ peer, client }: NodeUrls): { address?: string; cl
   };
 }
 
-/** Checks the addresses of a node before they enter the log. If the transport refused them later, no node could start. */
+/**
+ * Checks the addresses of a node before they are written to the log. Every node passes the addresses in its log to its
+ * transport, so an invalid one would keep all nodes from starting.
+ */
 export function parseUrls(value: unknown, id: NodeId): NodeUrls {
   const { peer, client } = parseObject(hideCredentials(value) as NodeUrls, 'urls');
   if (peer !== undefined) parseAddress(peer, `the address of ${id}`);

@@ -1,4 +1,4 @@
-/** The events of a node. Those of its engine, storage and transport are delivered in the same stream. */
+/** The events of a node. Events of its engine, storage and transport are delivered in the same stream. */
 import type {
   Clock,
   DisconnectCode,
@@ -97,7 +97,8 @@ export type RuntimeEvent =
       readonly code?: DisconnectCode | undefined;
     }
   /**
-   * A peer has recorded this node's incarnation. So far `acceptances` peers have done so, and `needed` are required.
+   * A peer has recorded this node's incarnation, the random id of its storage. So far `acceptances` peers have done so.
+   * `needed` of them are required before this node is admitted to the cluster.
    */
   | {
       readonly type: 'acceptedByPeer';
@@ -107,11 +108,14 @@ export type RuntimeEvent =
     }
   /** This node has durably recorded its admission and takes part in consensus from now on. */
   | { readonly type: 'admitted' }
-  /** This node had recorded a peer's empty disk, and has now recorded the peer's original disk instead. */
+  /**
+   * This node has corrected its record of a peer's incarnation. The record was made while the peer ran on an empty
+   * disk, and the peer is now back on its original disk.
+   */
   | { readonly type: 'incarnationCorrected'; readonly peer: NodeId }
-  /** The voters that this node lists have not taken effect yet, and the reason has changed. */
+  /** The list of voters in this node's configuration has not taken effect yet. Emitted when `reason` changes. */
   | { readonly type: 'wantedVotersWait'; readonly waitsFor: readonly NodeId[]; readonly reason: string }
-  /** The voters that this node lists have taken effect. Nodes that are no longer listed can be stopped. */
+  /** The configured list of voters has taken effect. Nodes that are no longer listed can be stopped. */
   | { readonly type: 'wantedVotersDone'; readonly voters: readonly NodeId[] }
   /** A peer refused this node. */
   | { readonly type: 'refusedByPeer'; readonly peer: NodeId; readonly refusal: HelloRefusal }
@@ -122,7 +126,10 @@ export type RuntimeEvent =
   /** The node was closed. */
   | { readonly type: 'closed' };
 
-/** The node has been waiting for some seconds, its reason has changed, or it no longer waits. */
+/**
+ * `waiting` is emitted when the node has been waiting for some seconds, for example for a leader, and again whenever
+ * the reason changes. `waitingEnded` follows when the wait is over.
+ */
 export type WaitingEvent = {
   /** Whether the node still waits. */
   readonly type: 'waiting' | 'waitingEnded';
@@ -158,7 +165,7 @@ export class EventStream {
     this.#clock = clock;
   }
 
-  /** Subscribes to the events of each batch, or to all others. Returns a function that ends the subscription. */
+  /** Subscribes to the events in `progressTypes` or, by default, to all others. Returns an unsubscribe function. */
   subscribe(listener: (event: NodeEvent) => void, kind: 'progress' | 'others' = 'others'): () => void {
     parseFunction(listener, 'listener');
     const subscription = guarded(`an event listener of ${this.#node}`, listener);

@@ -1,4 +1,7 @@
-/** Lets an operator overrule a node that has found its own disk to lack data. */
+/**
+ * A node that detects that its disk has lost data stores a mark (a durable flag), and refuses to start from then on.
+ * This file lets an operator remove the mark.
+ */
 import { access } from 'node:fs/promises';
 import { join } from 'node:path';
 import { InvalidArgumentError } from '@synod/core';
@@ -25,7 +28,7 @@ export async function clearMark(
   options: ClearMarkOptions = {},
 ): Promise<string | undefined> {
   const { acceptDataLoss } = parseKnown(options, 'options', ['acceptDataLoss']);
-  // Opening would create a storage in any other directory.
+  // Checks for the file `identity` first, because `openWalDirectory` creates a new storage if it finds none.
   if (typeof directory !== 'string' || (await access(join(directory, 'identity')).catch(() => true)))
     throw new InvalidArgumentError(`${describeValue(directory)} is not the data directory of a node`);
   const storage = await openWalDirectory(directory);

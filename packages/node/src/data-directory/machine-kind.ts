@@ -6,7 +6,7 @@ import { ownerOnly, retryWhileInUse } from '@synod/storage-wal';
 
 /** Kind of the key-value store, which the program `synod` runs. */
 export const storeKind = 'kv';
-/** Kind of all machines of the package `synod`. */
+/** Kind of all state machines that applications define with the npm package `synod`. */
 export const applicationKind = 'synod';
 
 const name = 'machine';
@@ -29,7 +29,7 @@ export async function writeMachineKind(directory: string, kind: string): Promise
 }
 
 /**
- * Records the kind in a locked directory, or refuses the directory if it has the log of another kind.
+ * Records `kind` in a directory that the caller has locked. Throws if `isUsed` is set and another kind is recorded.
  *
  * @param isUsed - Whether the directory belongs to a node that was admitted to a cluster.
  */
@@ -43,7 +43,7 @@ export async function claimDirectory(directory: string, kind: string, isUsed: bo
   throw new SynodError({ code: 'IDENTITY_MISMATCH', message });
 }
 
-/** Refuses the data of one kind of state machine for another. Data or a machine without a kind passes. */
+/** Throws if the kind of the data (`found`) differs from that of the machine (`needed`), unless either is missing. */
 export function checkKind(subject: string, found: string | undefined, needed: string | undefined): void {
   if (!found || !needed || found === needed) return;
   throw new InvalidArgumentError(
@@ -51,7 +51,7 @@ export function checkKind(subject: string, found: string | undefined, needed: st
   );
 }
 
-/** Names a kind in a message. */
+/** Returns a description of a kind, for use in messages. */
 export function describeKind(kind: string): string {
   if (kind === storeKind) return 'the key-value store of the program synod';
   if (kind === '') return 'a state machine that names no kind';

@@ -20,7 +20,8 @@ export async function readMemberFile(directory: string): Promise<SavedMembers | 
     const saved = JSON.parse(await readFile(join(directory, name), 'utf8')) as SavedMembers;
     return isMemberList(saved) && isNodeId(saved.id) ? saved : undefined;
   } catch (error) {
-    // Otherwise the node would start without the addresses that it has.
+    // A lack of file descriptors or memory must not be mistaken for a missing file, because the node would then start
+    // without its saved addresses.
     if (isShortage(error)) throw typedSystemError(error, join(directory, name));
     return undefined;
   }

@@ -4,7 +4,7 @@ import { checkPeers, parseString } from '@synod/core/toolkit';
 import { type KnownMembers, type NodeUrls, parseAddress } from '../contracts/addresses.js';
 import type { CommonNodeOptions, InternalNodeOptions } from '../node-options.js';
 
-/** What the options say about the cluster, on a platform with addresses. */
+/** What the options say about the cluster, on a platform whose nodes have network addresses. */
 interface ListedPeers {
   readonly wantedVoters: readonly NodeId[] | undefined;
   /** Includes this node, unless it runs alone and has no address. */
@@ -14,7 +14,7 @@ interface ListedPeers {
 /**
  * Checks the options for a platform with addresses.
  *
- * @param saved - The members from the previous start, which have the default of this node's address.
+ * @param saved - The members saved by the previous run. They supply this node's address if the options have none.
  */
 export function listPeers(options: CommonNodeOptions, saved: KnownMembers | undefined): ListedPeers {
   const { id, peers, join } = options;
@@ -26,7 +26,10 @@ export function listPeers(options: CommonNodeOptions, saved: KnownMembers | unde
   return { wantedVoters, addresses: Object.fromEntries(listed.map(([node, peer]) => [node, { peer }])) };
 }
 
-/** Checks the options for a platform without addresses. Its nodes cannot search for their cluster, so the list founds it. */
+/**
+ * Checks the options for a platform without addresses, such as the in-memory one. Nodes cannot search for an existing
+ * cluster there, so `peers` is taken as the list of founding members.
+ */
 export function listFounders(options: CommonNodeOptions): Pick<InternalNodeOptions<unknown>, 'founders'> {
   for (const name of ['join', 'address'] as const)
     if (options[name] !== undefined)

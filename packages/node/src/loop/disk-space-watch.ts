@@ -1,8 +1,8 @@
 /**
- * Handles a full disk. A save that the engine has already requested is written to the reserved disk space. If that is
- * not possible, the save waits. Proposals are refused before they reach the engine, a leader transfers its leadership to
- * a node that has space, and snapshots are taken so that the log can be shortened. Reads still work. When there is
- * space again, normal operation resumes.
+ * Handles a full disk. The storage keeps some disk space in reserve. A save (a write to the log) that the engine has
+ * already requested goes into this reserve. If that is not possible, the save waits. Proposals are refused before they
+ * reach the engine, a leader transfers its leadership to a node that has space, and snapshots are taken so that the log
+ * can be shortened. Reads still work. When there is space again, normal operation resumes.
  */
 
 import type { Clock, NodeId, NodeStorage, StorageSpace } from '@synod/core';
@@ -44,14 +44,14 @@ const hasSpaceMethod = 'hasSpace';
 /** Monitors the disk space of a node's storage. */
 export class DiskSpaceWatch {
   /**
-   * Whether this node refuses writes for lack of space, while the leader would accept them. Its reads can still succeed, but
-   * its clients must move, or a holder of a lock would keep it without being able to write.
+   * Whether this node refuses writes for lack of space, while the leader would accept them. Reads can still succeed,
+   * but clients must switch to another node. A client that stayed could keep holding a lock while unable to write.
    */
   refusesWritesAlone = false;
   readonly #deps: Dependencies;
   readonly #retryTicks: number;
   #ticksFull = 0;
-  /** The earliest check at which the leadership may be transferred, and the pause after that attempt. */
+  /** When to try the next leadership transfer (`check`) and how long to wait after it (`pause`), counted in checks. */
   #transfer = { check: 0, pause: transferPauseFirst };
 
   constructor(deps: Dependencies) {
@@ -88,10 +88,13 @@ export class DiskSpaceWatch {
       await sleep(clock, closeRetryMs, done.signal);
   }
 
-  /** A node with a full disk avoids saves, so this may be the only call that reveals a failure of the storage. */
+  /**
+   * Checks whether there is space again. Its errors must not be ignored: a node with a full disk avoids saves, so this
+   * may be the only call that reveals a failure of the storage.
+   */
   async #retry(space: StorageSpace): Promise<void> {
     await space.retry();
-    // The storage has compacted its log first, because the snapshot may need the space that this has freed.
+    // `shortenLog` runs second, because its snapshot may need the space that `retry` frees by compacting the log.
     if (space.isFull) this.#deps.taker.shortenLog();
   }
 

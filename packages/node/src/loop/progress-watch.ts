@@ -2,8 +2,9 @@
  * Notices that a node has stopped making progress, whatever the cause. A node that answers its peers and knows a leader can
  * still be useless: its disk hangs, its messages do not reach the leader, or it cannot apply the log.
  *
- * A completed read barrier shows that the node reaches a leader with a majority, and has applied what was committed. An
- * idle node requests one itself. Times are counted in ticks, so a pause of the process does not count.
+ * A completed read barrier (Raft's read index) shows that the node reaches a leader with a majority, and has applied
+ * what was committed. An idle node requests barriers itself. Times are counted in ticks, so a pause of the process does
+ * not count.
  */
 
 import { type DurableWrite, type NodeId, type NodeStorage, votersOf } from '@synod/core';
@@ -31,18 +32,23 @@ export interface Saves {
   entries: number;
 }
 
-/** Shortest time without progress that counts as a stall, in milliseconds. A slow disk or a busy machine takes less. */
+/** Shortest time without progress that counts as a stall, in milliseconds. Allows for a slow disk or a busy machine. */
 const stallMsMin = 4000;
-/** Time between two barriers while none completes, in milliseconds. */
+/** Interval at which a new read barrier is requested as long as none completes, in milliseconds. */
 const probeAgainMs = 250;
 
 /** The progress of one node. */
 export class ProgressWatch {
   readonly #deps: Dependencies;
   readonly #stallMs: number;
-  /** The counts at the last tick. */
+  /** Numbers of completed barriers and saves at the last tick. */
   readonly #seen = { barriers: 0, saves: 0 };
-  /** Milliseconds since a barrier has completed, since one was requested here, and for which the disk has not answered. */
+  /**
+   * Elapsed times in milliseconds:
+   * - `barrier`: since a read barrier last completed.
+   * - `probe`: since this class last requested a barrier.
+   * - `save`: how long saves have been pending without any of them completing.
+   */
   readonly #sinceMs = { barrier: 0, probe: 0, save: 0 };
 
   constructor(deps: Dependencies, electionMs: number) {
@@ -50,7 +56,10 @@ export class ProgressWatch {
     this.#stallMs = Math.max(stallMsMin, 2 * electionMs);
   }
 
-  /** Whether no read barrier has completed for long, or only this node refuses writes. Clients had better use another. */
+  /**
+   * Whether clients should switch to another node. True if no read barrier has completed for `#stallMs`, or if this
+   * node's disk is too full for writes while the leader's disk has space.
+   */
   get isBehind(): boolean {
     if (this.#deps.diskSpace.refusesWritesAlone) return true;
     return (
@@ -88,7 +97,9 @@ export class ProgressWatch {
     const { leader } = this.#deps.driver;
     const seen = this.#seen;
     const sinceMs = this.#sinceMs;
-    // A full disk and a diverged state have their own errors. A long command is progress, although barriers wait for it.
+    // A full disk does not count as a hanging disk, and a state that has diverged from the other nodes does not count
+    // as a stall. Both are reported by their own errors. Applying a long-running command counts as progress, although
+    // it delays the barriers.
     const waitsForDisk =
       saves.inFlight.size > 0 && saves.completed === seen.saves && storage.space?.isFull !== true;
     const isExcused = applied.longCommand !== undefined || applied.divergence !== undefined;

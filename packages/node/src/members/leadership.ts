@@ -43,7 +43,9 @@ export class EarlyElections {
   readonly #heartbeatMs: number;
   readonly #turnMs: number;
   #cancel: (() => void) | undefined;
-  /** Whether this node waits for its first turn after the leader's death. A peer that connects must not postpone that. */
+  /**
+   * Set while the first campaign after losing the leader is scheduled, so that a new connection does not postpone it.
+   */
   #isFailingOver = false;
 
   constructor(deps: Dependencies, timing: NodeTiming) {
@@ -57,7 +59,7 @@ export class EarlyElections {
   peerDown(peer: NodeId): void {
     if (peer !== this.#deps.driver.leader) return;
     const { term } = this.#deps.driver.status();
-    // Deferred, because events are reported in the middle of a step.
+    // Deferred, because this runs in an event listener, which must not call the node.
     this.#deps.defer(() => {
       if (!this.#isUnchanged(term)) return;
       this.#deps.driver.step({ type: 'forgetLeader' });
@@ -65,13 +67,13 @@ export class EarlyElections {
     });
   }
 
-  /** Must be called when this node was admitted or a peer has connected. */
+  /** May schedule a campaign if no leader is known. Call it when the cluster admits this node or a peer connects. */
   plan(): void {
     this.#deps.defer(() => {
       const { term, membership } = this.#deps.driver.status();
       if (!this.#isUnchanged(term) || this.#deps.driver.leader !== undefined || this.#isFailingOver) return;
       const isAlone = votersOf(membership).length === 1;
-      // A leader that exists has time to be heard: three heartbeats, or one if they are rare.
+      // If there are other voters, wait for more than one heartbeat interval, because one of them may already lead.
       this.#campaignAfter(
         isAlone ? 0 : Math.min(3 * this.#heartbeatMs, Math.max(300, 1.2 * this.#heartbeatMs)),
         term,

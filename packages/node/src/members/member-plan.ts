@@ -15,7 +15,7 @@ interface MemberUpdate {
   /** The member. */
   readonly id: NodeId;
   /**
-   * Its role. Default: `voter` if it is one or replaces one, and otherwise `learner`.
+   * Its role. Default: `voter` if the member is already a voter or replaces a voter, and otherwise `learner`.
    */
   readonly role?: Member['role'] | undefined;
   /** Its address. Default: its current one. */
@@ -40,8 +40,8 @@ export interface MemberPlan {
 /**
  * Plans to add, change or replace a member. If the request is repeated after it was completed, the plan changes nothing.
  *
- * @throws InvalidArgumentError when a node would replace itself or no voter would remain, and a SynodError with the code
- * `NODE_NOT_FOUND` when the replaced node is not a member, unless the request may be a repetition.
+ * @throws InvalidArgumentError when a node would replace itself or no voter would remain, and a SynodError with the
+ * code `NODE_NOT_FOUND` when the replaced node is not a member, unless the same request may already have replaced it.
  */
 export function planMember(current: Membership, update: MemberUpdate): MemberPlan {
   const { id, replaces } = update;
@@ -51,7 +51,8 @@ export function planMember(current: Membership, update: MemberUpdate): MemberPla
     throw new InvalidArgumentError(`${id} cannot replace itself: a node whose disk was lost needs a new id`);
   const isMissing = replaces !== undefined && replaced === undefined;
   if (isMissing && !hasRemovedAny(current)) throw notMember(replaces, current);
-  // Success would leave a learner where the caller may expect a voter.
+  // `replaces` is not a member, so this may be the repetition of a completed request. Accept that only if `id` is
+  // already a voter. Otherwise the call could succeed and leave `id` a learner, although the caller expects a voter.
   if (isMissing && known?.role !== 'voter')
     throw notMember(replaces, current, `. If it was removed already and ${id} is to vote, promote ${id}`);
   const role = update.role ?? ([known?.role, replaced?.role].includes('voter') ? 'voter' : 'learner');
@@ -72,8 +73,8 @@ export function planMember(current: Membership, update: MemberUpdate): MemberPla
  * Plans the removal of a member. If the request is repeated after it was completed, the plan changes nothing.
  *
  * @param id - The member to remove.
- * @throws InvalidArgumentError when no voter would remain, and a SynodError with the code `NODE_NOT_FOUND` when the node
- * cannot ever have been a member.
+ * @throws InvalidArgumentError when no voter would remain, and a SynodError with the code `NODE_NOT_FOUND` when the
+ * node is not a member and no member has ever been removed.
  */
 export function planRemoval(current: Membership, id: NodeId): MemberPlan {
   const isMember = current.members.some((member) => member.id === id);
@@ -83,7 +84,8 @@ export function planRemoval(current: Membership, id: NodeId): MemberPlan {
 }
 
 /**
- * Plans to make a list of members the voters, and to record that list. Other voters are removed, and other learners stay.
+ * Plans to make the given members the voters, and to record them in `listedVoters`. Voters that are not listed are
+ * removed. Learners that are not listed stay.
  *
  * @param voters - The list, sorted.
  */
@@ -97,7 +99,10 @@ export function planVoters(current: Membership, voters: readonly NodeId[]): Memb
   return { last: { ...nextMembership(current, members), listedVoters: voters } };
 }
 
-/** The log does not keep the ids of removed members, but their ordinals stay unused. */
+/**
+ * Returns whether any member was ever removed. Ordinals number the members from 1 and are never reused, so after a
+ * removal the highest ordinal ever assigned exceeds the number of members.
+ */
 function hasRemovedAny({ members, ordinalMax = 0 }: Membership): boolean {
   return Math.max(ordinalMax, ...members.map(({ ordinal }) => ordinal)) > members.length;
 }

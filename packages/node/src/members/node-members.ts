@@ -18,7 +18,7 @@ export interface MemberOptions {
  * state then holds, and the result shows it. Repeating a call changes nothing more.
  */
 export interface NodeMembers {
-  /** Returns the members, as the leader knows them. If a change is being committed, it waits for its end. */
+  /** Returns the members, as the leader knows them. First waits for any change that is being committed. */
   list(options?: MemberOptions): Promise<readonly ClusterMember[]>;
 
   /**

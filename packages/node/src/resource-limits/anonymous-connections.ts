@@ -1,7 +1,8 @@
 /**
- * Limits the connections of a port whose client has not authenticated yet. They share a memory budget of their own, so
- * they cannot take memory from authenticated clients. Nobody is refused when it is exhausted, because an attacker could
- * then lock everybody out. A connection is closed instead, and a new client only has to authenticate before its turn.
+ * Limits the connections of a port whose clients have not authenticated yet. They share a separate memory budget, so
+ * they cannot take memory from authenticated clients. When the budget is exhausted, new connections are still accepted,
+ * because refusing them would let an attacker lock everybody out. Instead, `closeCostliest` closes existing
+ * connections. It tends to close old connections first, which gives a new client time to authenticate.
  */
 import type { Socket } from 'node:net';
 import { addressKey } from '@synod/core/toolkit';
@@ -27,21 +28,21 @@ interface Entry {
   readonly address: string;
   readonly acceptedMs: number;
   readonly baseBytes: number;
-  /** When it last began or ended a request. */
+  /** When a request last began or ended on this connection. */
   activeMs: number;
   /** Memory of its open requests. */
   heldBytes: number;
-  /** What it counts towards the budget. */
+  /** Total memory that is currently charged to the budget for this connection. */
   bytes: number;
 }
 
 /** Estimated memory of an idle connection. */
 const connectionBytes = { plain: 12 * 1024, tls: 48 * 1024 };
-/** What a socket and its parser can buffer besides headers. */
+/** Number of bytes that a socket and its parser can buffer in addition to the headers. */
 const readAheadBytes = 128 * 1024;
-/** Estimated memory for each received byte. Many short headers need the most. */
+/** Estimated bytes of memory per received byte, in the worst case: a request with many short headers. */
 const bytesPerByte = 8;
-/** Sockets report no changes of their buffers, so these are measured at this interval. */
+/** Interval at which the buffers of all sockets are measured. Sockets emit no event when their buffers change. */
 const sweepMs = 100;
 
 /** The unauthenticated connections of one server. Methods accept a TCP socket, or the TLS socket on top of it. */
@@ -83,7 +84,10 @@ export class AnonymousConnections {
     return this.#entries.size > 0 && this.#entries.has(tcpOf(socket));
   }
 
-  /** Counts the memory of a request that begins, or that ends if the number is negative. This may close any connection. */
+  /**
+   * Charges `bytes` to a connection when a request begins. Pass the negative amount when the request ends. If the
+   * budget is exceeded, this closes connections, possibly including this one.
+   */
   hold(socket: Socket, bytes: number): void {
     const entry = this.#entries.get(tcpOf(socket));
     if (entry === undefined) return;
@@ -101,8 +105,8 @@ export class AnonymousConnections {
   }
 
   /**
-   * Closes the connection with the greatest product of its memory, its age and the memory of its address. So new
-   * connections, small ones and those of other machines than the attacker's are closed last.
+   * Closes the connection with the highest cost, which is its memory × its age × the memory of all connections from its
+   * address. New connections, small ones and those that do not share an attacker's address are thus closed last.
    *
    * @returns Its TCP socket, or `undefined` if there is none.
    */
@@ -136,7 +140,8 @@ export class AnonymousConnections {
 
   #measure(entry: Entry): void {
     const { tcp, output, baseBytes, heldBytes } = entry;
-    // What is no longer buffered still counts, up to the most that the buffers can hold.
+    // Estimate the buffered input from all bytes received so far, even if they have been processed. Cap the estimate at
+    // the capacity of the buffers.
     const inputBytes = Math.min(
       bytesPerByte * tcp.bytesRead,
       readAheadBytes + 4 * this.#limits.headerBytesMax,

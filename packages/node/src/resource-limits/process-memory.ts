@@ -8,7 +8,7 @@ import type { MemoryGauge } from '../contracts/platform.js';
 import { formatBytes } from '../settings/units.js';
 
 const mebibyte = 2 ** 20;
-/** A state ends only this far below its threshold, so that it does not flap. */
+/** Prevents flapping: a shortage that begins at 60 % of a limit, for example, ends only below 55 %. */
 const hysteresis = 0.05;
 let shared: MemoryGauge | undefined;
 let usableBytes: number | undefined;
@@ -25,13 +25,15 @@ export function memoryLimit(): number {
 export function heapLimit(): number {
   const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ');
   const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
-  // The limit that V8 reports includes the young generation. That adds less than a tenth, unless this flag is set.
+  // Prefer the flag, because the limit that V8 reports includes the young generation. Without the flag, the young
+  // generation adds less than a tenth, so V8's figure is close enough.
   return Number(given) * mebibyte || getHeapStatistics().heap_size_limit;
 }
 
 /**
- * Returns the size of a memory budget, in bytes: a share of the memory limit, but at most `bytesMax`. Node.js gives the
- * heap half of a container's memory, so a smaller heap counts as a limit of twice its size.
+ * Returns the size of a memory budget, in bytes: `share` times the usable memory, but at most `bytesMax`. The usable
+ * memory is the memory limit or twice the heap limit, whichever is smaller. The factor is 2 because Node.js by default
+ * gives the heap half of a container's memory.
  */
 export function memoryShare(share: number, bytesMax: number): number {
   // Bun's heap has no fixed limit.
@@ -53,7 +55,7 @@ export function descriptorLimit(): number {
   }
 }
 
-/** Like `process.memoryUsage`, which fails without `/proc` or a free descriptor. The resident memory is then absent. */
+/** Like `process.memoryUsage`, but omits `rss` instead of throwing if there is no `/proc` or no free descriptor. */
 export function memoryUsage(): { rss?: number; heapTotal: number; heapUsed: number; external: number } {
   try {
     // Preferred, because Bun walks the whole heap for `getHeapStatistics`.
@@ -71,7 +73,8 @@ function heapUsage(): ReturnType<typeof memoryUsage> {
 /** Returns the gauge that all nodes of this process share. */
 export function processMemory(): MemoryGauge {
   if (shared !== undefined) return shared;
-  // V8 may end a process whose live data exceeds 80 % of the heap, and deleting keys needs memory too.
+  // The heap counts as low at 60 % and as exhausted at 75 %. V8 may end a process whose live data exceeds 80 %, and
+  // some room must remain, because even deleting keys from the store needs memory.
   const heap = meter('heap', heapLimit(), '--max-old-space-size', 0.6, 0.75);
   const limit = memoryLimit();
   const resident = meter('resident', limit, 'the container or machine', 0.8, 0.9);
@@ -93,7 +96,10 @@ export function processMemory(): MemoryGauge {
   return shared;
 }
 
-/** Returns a function that judges the use of one kind of memory. `low` and `exhausted` are shares of the limit. */
+/**
+ * Returns a function that takes the used bytes of one kind of memory and reports a shortage, if there is one. The
+ * thresholds `low` and `exhausted` are fractions of `limit`.
+ */
 function meter(kind: string, limit: number, source: string, low: number, exhausted: number) {
   let isLow = false;
   let isExhausted = false;
@@ -106,7 +112,10 @@ function meter(kind: string, limit: number, source: string, low: number, exhaust
   };
 }
 
-/** Leaves V8's flag as it was, or the contexts and workers of the application would get a global `gc`. */
+/**
+ * Forces a garbage collection. Restores V8's flag `--expose-gc` afterwards, so that the application's contexts and
+ * workers do not get a global `gc`.
+ */
 function collectGarbage(): void {
   const isExposed = runInNewContext('typeof gc') === 'function';
   if (!isExposed) setFlagsFromString('--expose-gc');
@@ -123,13 +132,14 @@ function oldGenerationBytes(): number {
 }
 
 /**
- * Returns the resident memory without mapped files, which the kernel can drop. If that cannot exceed
- * `harmlessBytes`, returns an estimate instead of asking the kernel.
+ * Returns the resident memory without mapped files, which the kernel can drop. While the allocated memory is too small
+ * for the result to exceed `harmlessBytes`, returns the allocated memory instead of asking the kernel.
  */
 function residentBytes(harmlessBytes: number): number {
   const { heapTotal, external } = 'bun' in process.versions ? memoryUsage() : heapUsage();
   const allocated = heapTotal + external;
-  // The allocator often keeps freed memory, and uses it again. If all of it counted, deleting data would not help.
+  // Count at most 1.5 times the allocated memory. The allocator often keeps freed memory for reuse. If all of that
+  // memory counted, deleting data would not end a shortage.
   const bytesMax = 1.5 * allocated;
   if (bytesMax <= harmlessBytes) return allocated;
   try {

@@ -26,7 +26,7 @@ export interface EngineChoice<Message extends EngineMessage> {
    * @param options - Start state, and limits that every engine supports.
    */
   create(options: EngineStart & SharedLimits): ConsensusEngine<Message>;
-  /** Creates an engine from a checkpoint of a recording. */
+  /** Creates an engine from a checkpoint: the engine's state as saved in a recording of a node. */
   readonly restore: (checkpoint: Uint8Array) => ConsensusEngine<Message>;
   /** Returns the sender's commit index if a message can carry log entries, and otherwise 0. */
   commitIndexOf(message: Message): LogIndex;
@@ -35,7 +35,8 @@ export interface EngineChoice<Message extends EngineMessage> {
 const loaded: { [Kind in EngineKind]?: EngineChoice<EngineMessage> } = {};
 
 /**
- * Loads the code of an engine. Later calls wait for no I/O, so a simulation calls it before its virtual time begins.
+ * Loads and caches the code of an engine. Only the first call waits for real I/O, so a simulation makes that call
+ * before it starts its virtual clock.
  *
  * @throws InvalidArgumentError when there is no such engine.
  */

@@ -35,8 +35,8 @@ export interface NodeLimits {
   /** Timeout of calls that do not set one, in milliseconds. Default 5000. */
   readonly callTimeoutMs?: number | undefined;
   /**
-   * Maximum number of saves in flight. At this limit, the node stops executing the engine's effects until a save
-   * completes. Default 16.
+   * Maximum number of saves (durable writes to the log) in flight. At this limit, the node stops processing the
+   * engine's output until a save completes. Default 16.
    */
   readonly savesInFlightMax?: number | undefined;
   /**
@@ -52,15 +52,15 @@ export interface NodeLimits {
   /** Maximum number of entries to apply before yielding to the event loop. Default 1000. */
   readonly applyEntriesMax?: number | undefined;
   /**
-   * Size of the chunks in which a snapshot is sent to a peer, in bytes: 1 to 2 MiB. Default 256 KiB, or less if the
+   * Size of the chunks in which a snapshot is sent to a peer, from 1 byte to 2 MiB. Default 256 KiB, or less if the
    * transport requires it.
    */
   readonly snapshotChunkBytes?: number | undefined;
   /** Maximum number of unacknowledged chunks in flight to a peer. Default 4. */
   readonly snapshotWindowChunks?: number | undefined;
   /**
-   * Number of ticks without progress after which the sender asks whether chunks were lost. After ten times this number the transfer is
-   * abandoned. Default 20.
+   * Number of ticks without progress after which the sender of a snapshot asks whether chunks were lost. After ten
+   * times this number the transfer is abandoned. Default 20.
    */
   readonly snapshotRetryTicks?: number | undefined;
 }

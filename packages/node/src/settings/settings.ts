@@ -1,10 +1,10 @@
-/** What the table of settings gives to callers: their types, their checks and their spellings. */
+/** Types, validation and flag names of the settings, all derived from the table in `table.ts`. */
 import { InvalidArgumentError } from '@synod/core';
 import { parseKnown, parseObject } from '@synod/core/toolkit';
 import type { BaseSettings, Program, Setting } from './setting.js';
 import { nodeSettings, programSettings, storeSettings } from './table.js';
 
-/** The values of some rows of the table. */
+/** Maps each setting in `Rows`, a part of the table, to the type of its value. */
 export type SettingValues<Rows> = {
   readonly [Name in keyof Rows]: Rows[Name] extends Record<'parse', (...given: never) => infer Value>
     ? Value
@@ -26,7 +26,7 @@ export type SettingOptions<Settings> = { readonly [Name in keyof Settings]?: Set
 /** Name of a setting. */
 export type SettingName = keyof ProgramSettings;
 
-/** The settings by what they concern. Each scope includes the one before. */
+/** The settings, grouped by where they apply. Each scope includes the settings of the previous one. */
 export interface SettingScopes {
   /** Every node. */
   readonly node: NodeSettings;
@@ -36,7 +36,7 @@ export interface SettingScopes {
   readonly program: ProgramSettings;
 }
 
-/** Who gives the settings. */
+/** Describes the caller that passes the settings, which determines the defaults and the names in errors. */
 export interface SettingsCaller {
   /** The program whose defaults and spellings apply. Default: the general defaults, and the names of options. */
   readonly program?: Program;
@@ -85,9 +85,10 @@ export function parseSettings<Scope extends keyof SettingScopes>(
 }
 
 /**
- * Throws an InvalidArgumentError for a setting that is switched on, but has no effect by its `needs` or `excludes`.
+ * Throws an InvalidArgumentError if a setting is switched on but has no effect: either none of the settings in its
+ * `needs` is set, or the setting in its `excludes` is set.
  *
- * @returns The problems that are only warnings in `synod etcd`, because etcd accepts them.
+ * @returns Warnings. In `synod etcd`, etcd's own flags cause a warning instead of the error, because etcd accepts them.
  */
 export function checkEffects(
   given: { readonly [Name in SettingName]?: unknown },
@@ -103,7 +104,7 @@ export function checkEffects(
   });
 }
 
-/** Returns the settings of a scope from an object that has more, such as those of the node from those of the store. */
+/** Returns only the settings that belong to `scope`, for example the node's settings out of `StoreSettings`. */
 export function pickSettings<Scope extends keyof SettingScopes>(
   settings: SettingScopes[Scope],
   scope: Scope,

@@ -14,9 +14,12 @@ export class AppliedState {
   isRestoring = false;
   /** Whether a command is being applied. Functions that the state machine calls at this time must not read the state. */
   isApplying = false;
-  /** While a command is applied in steps, a promise for its end. The next command begins in a later turn. */
+  /**
+   * Set while a long command is being applied in several steps, and resolves when that command ends. The next command
+   * begins in a later turn of the event loop, so code that awaits this promise runs between the two.
+   */
   longCommand: Promise<void> | undefined;
-  /** The error of all calls; `undefined` unless the node counts as diverged. */
+  /** Set while this node's state is considered to differ from that of the other nodes. Calls fail with this error. */
   divergence: StateDivergedError | undefined;
 
   constructor(foundingMembership: Membership) {

@@ -4,18 +4,25 @@ import { deferred } from '@synod/core/toolkit';
 import { type ClosedError, ReplicaFailedError } from '../contracts/errors.js';
 import type { EventStream } from '../contracts/events.js';
 
-/** Lifecycle state of a node. It is `starting` until it takes part, which at its first start needs its peers. */
+/**
+ * Lifecycle state of a node. It is `starting` until the node takes part in consensus. At its first start, a node must
+ * wait for its peers to accept it.
+ */
 export type NodeState = 'starting' | 'running' | 'stopping' | 'failed' | 'closed';
 
-/** Stops the work of a node. It gets the error for pending calls, and the reason for the end. */
+/** Stops the work of a node. Pending calls are rejected with `ofCalls`, and `reason` is why the node has ended. */
 export type OnEnd = (ofCalls: SynodError, reason: SynodError) => void;
 
 /** The lifecycle of one node. */
 export class Lifecycle {
   state: NodeState = 'starting';
-  /** Whether the engine gets inputs: the node was admitted and has not ended. */
+  /** Whether the engine gets inputs: the node was accepted by its peers, has started, and has not ended. */
   isRunning = false;
-  /** Number of ticks until a lease has expired that this node may have granted before its restart. It starts no earlier. */
+  /**
+   * Number of ticks that the node must still wait before it starts. Before its restart, the node may have granted a
+   * leader lease (a promise not to vote for another node) for longer than its current settings allow. That lease must
+   * expire first.
+   */
   leaseTicks: number;
   /** The error of all calls, once the node has ended. */
   endError: SynodError | undefined;
@@ -49,7 +56,7 @@ export class Lifecycle {
     this.failWith(ReplicaFailedError.of(cause));
   }
 
-  /** Ends the node with an error that says what to do, such as one of the storage. */
+  /** Like `fail`, but if `cause` is a SynodError, such as a storage error, `failed` rejects with it unwrapped. */
   failWith(cause: unknown): void {
     if (this.hasEnded) return;
     const error = isSynodError(cause) ? cause : ReplicaFailedError.of(cause);

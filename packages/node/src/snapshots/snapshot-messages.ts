@@ -15,13 +15,13 @@ export type SnapshotOutcome =
 export type SnapshotMessage = { readonly transfer: number } & (
   | /** Starts a transfer. The engine message that offers the snapshot follows in the same payload. */
   { readonly type: 'snapshotBegin'; readonly bytesTotal: number }
-  /** A chunk of the snapshot. When it was read, `bytes` is a view of the payload. */
+  /** A chunk of the snapshot. In a decoded message, `bytes` is a view of the payload, not a copy. */
   | { readonly type: 'snapshotChunk'; readonly offset: number; readonly bytes: Uint8Array }
   /** The receiver has written the snapshot up to `offset`. */
   | { readonly type: 'snapshotProgress'; readonly offset: number; readonly outcome: SnapshotOutcome }
   /** The receiver has the part up to `offset` from an earlier transfer. `checksum` is the CRC-32C of that part. */
   | { readonly type: 'snapshotResume'; readonly offset: number; readonly checksum: number }
-  /** That part belongs to another snapshot, so the transfer must start from the beginning. */
+  /** Answers `snapshotResume` if the receiver's part belongs to another snapshot. The transfer restarts at offset 0. */
   | { readonly type: 'snapshotRestart' }
   /** The CRC-32C of the whole snapshot. */
   | { readonly type: 'snapshotSeal'; readonly checksum: number }

@@ -1,6 +1,7 @@
 /**
- * Reads the stored snapshot again and again, a part every second. Otherwise damage would be found only by a restart or a
- * lagging peer, and could meanwhile reach a majority of the nodes. A snapshot that cannot be read is taken again.
+ * Checks the stored snapshot for damage by reading it continually, 1 MiB per second. Without this check, damage would
+ * be noticed only at a restart or when a lagging peer needs the snapshot. By then, a majority of the nodes could have
+ * damaged snapshots. If the snapshot cannot be read, the node takes a new one.
  */
 
 import type { LogIndex, NodeStorage } from '@synod/core';
@@ -46,7 +47,7 @@ export class SnapshotScrubber {
       });
   }
 
-  /** Handles a failed read of the snapshot through an index, unless it was replaced in the meantime. */
+  /** Marks the snapshot at `index` as damaged after a failed read, unless it was replaced in the meantime. */
   unreadable(index: LogIndex, cause: unknown): void {
     const { snapshots, events } = this.#deps;
     const { isRunning } = this.#deps.lifecycle;

@@ -50,11 +50,16 @@ const retryableCodes: readonly string[] = ['SNAPSHOT_FAILED', 'STATE_MACHINE_FAI
 const sliceBytes = 64 * 1024;
 const sliceBytesMax = 1024 * 1024;
 /**
- * A snapshot should be written `factor` times as fast as the log grows, because until it is complete, the log and the old
- * state stay in memory. Each slice waits for a save of the log, so a snapshot that is behind uses slices of up to `bytesMax`.
+ * The log and the old state stay in memory until a snapshot is complete, so the snapshot should be written `factor`
+ * times as fast as the log grows. If it is slower, its slices grow beyond `sliceBytesMax`, up to `bytesMax`. Larger
+ * slices speed it up, because it has to wait for fewer writes.
  */
 const catchingUp = { factor: 4, bytesMax: 8 * 1024 * 1024 };
-/** Small pieces tend to be encoded record by record, which would take 100 ms for a slice of the maximum size. */
+/**
+ * The state machine yields its snapshot in pieces. After this many bytes of small pieces, the writer pauses until the
+ * next turn. Small pieces are usually encoded record by record, so filling the largest slice without a pause would
+ * block the event loop for 100 ms.
+ */
 const smallPieceBytesPerTurn = 256 * 1024;
 
 /** Snapshots up to this size are cheap, so they are taken as often as configured. Larger ones are taken less often. */
@@ -63,7 +68,7 @@ const cheapSnapshotBytes = 8 * 1024 * 1024;
 /** Estimated memory of a log entry without its command, in bytes. */
 const entryOverheadBytes = 256;
 
-/** Factor on the estimated size of the next snapshot, for commands that were accepted but are not applied yet. */
+/** Safety factor for the estimated size of the next snapshot. It allows for accepted commands not yet applied. */
 const snapshotMargin = 9 / 8;
 
 /**
@@ -84,7 +89,7 @@ export class SnapshotTaker {
   readonly #machine: CheckedStateMachine<unknown>;
   readonly #interval: SnapshotInterval;
   #inProgress: Promise<void> | undefined;
-  /** The totals of the applier that the stored snapshot covers, and those that the one in progress will cover. */
+  /** `applied.total` as of the stored snapshot (`#storedAt`), and as of the snapshot in progress (`#begunAt`). */
   #storedAt = { entries: 0, bytes: 0 };
   #begunAt = this.#storedAt;
   /** Time until which no snapshot is started, because the last one failed. */
@@ -112,7 +117,10 @@ export class SnapshotTaker {
     if (this.#deps.snapshots.isDamaged || this.#isDue()) this.take();
   }
 
-  /** Takes a snapshot now, if that is possible and there are new entries to cover. Otherwise uses the stored one. */
+  /**
+   * Lets the engine discard applied entries. If entries were applied since the last snapshot, tries to take a new one.
+   * Otherwise reports the stored snapshot to the engine again, so that it can discard entries that it has retained.
+   */
   shortenLog(): void {
     const { applied, driver } = this.#deps;
     const { isRunning } = this.#deps.lifecycle;
@@ -142,12 +150,13 @@ export class SnapshotTaker {
   }
 
   /**
-   * Must be called when the disk has space again. Clears the last failure if no snapshot is due. In that case, the
-   * failed snapshot was only an attempt to free space. It is not retried, so its failure would stay in the status.
+   * Must be called when the disk has space again. On a full disk, the node tries to free space by taking snapshots
+   * before they are due (`shortenLog`). These attempts stop now, so this method clears `failure` unless a snapshot is
+   * due. Otherwise the status would show the failure until the next regular snapshot.
    */
   spaceAvailable(): void {
     if (!this.#isDue()) this.failure = undefined;
-    // A snapshot that was started on the full disk may still fail.
+    // Check again after the snapshot in progress: it may have started on the full disk, and can still fail.
     void this.#inProgress?.then(() => this.spaceAvailable());
   }
 
@@ -158,15 +167,15 @@ export class SnapshotTaker {
   /**
    * Returns whether enough entries or bytes were applied since the last snapshot for the next one to be due.
    *
-   * @param times - Multiplies both limits of the interval. After a large snapshot, the log must also reach a minimum
-   * size. That minimum is multiplied by `times` or by 2, whichever is smaller, to bound the memory that the log uses.
+   * @param times - Multiplies both limits of the interval, to test whether a snapshot is long overdue.
    */
   #isDue(times = 1): boolean {
     const { total } = this.#deps.applied;
     const entries = total.entries - this.#begunAt.entries;
     const bytes = total.bytes - this.#begunAt.bytes;
     // If snapshots of a growing state were taken at a fixed interval, their total cost would grow quadratically. So the
-    // log must also have reached half the size of the last snapshot (Raft dissertation §5.1.2).
+    // log must also reach a minimum size (Raft dissertation §5.1.2): half of `#lastBytes - cheapSnapshotBytes`. `times`
+    // can at most double this minimum, which bounds the memory that the log uses.
     const logBytes = bytes + entries * entryOverheadBytes;
     if (2 * logBytes < Math.min(times, 2) * (this.#lastBytes - cheapSnapshotBytes)) return false;
     return entries >= times * this.#interval.entries || bytes >= times * this.#interval.bytes;
@@ -178,7 +187,8 @@ export class SnapshotTaker {
    */
   bytesNeeded(): number {
     const bytes = this.#lastBytes + this.#deps.applied.total.bytes - this.#storedAt.bytes;
-    // A full disk must stay full until the snapshot is complete, so that new commands do not take its space.
+    // While the disk is full, do not subtract the bytes already written. The storage must keep reporting a full disk
+    // until the snapshot is complete, or new commands could take the space that the snapshot needs.
     return snapshotMargin * bytes - (this.#isDiskFull ? 0 : this.#writtenBytes);
   }
 
@@ -242,11 +252,13 @@ export class SnapshotTaker {
     return restored.meta;
   }
 
-  /** The state must be read before the first `await`, because it may change afterwards. */
+  /**
+   * Writes and commits a snapshot. It must capture the state before the first `await`, as the state may then change.
+   */
   async #write(meta: SnapshotMeta): Promise<void> {
     const at = { index: meta.index, term: meta.term };
     const pieces = this.#machine.snapshot(at);
-    // The state machine has closed the node during the call.
+    // The state machine may have closed the node from inside `snapshot()`.
     if (this.#abandoned !== undefined) return this.#reportAbandoned(at, this.#abandoned);
     const writer = await this.#deps.storage.beginSnapshot(meta);
     const bytes = await this.#writePieces(writer, pieces);
@@ -270,7 +282,7 @@ export class SnapshotTaker {
     this.#reportStored(meta);
   }
 
-  /** Lets the engine shorten its log. On a full disk, the entries that are normally kept for lagging peers go too. */
+  /** Lets the engine shorten its log. On a full disk, it also discards the entries normally kept for lagging peers. */
   #reportStored(meta: SnapshotMeta): void {
     this.#deps.driver.step({
       type: 'snapshotSaved',

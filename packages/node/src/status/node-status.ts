@@ -16,8 +16,9 @@ export interface NodeStatus {
   /** Whether the node should get requests: it is a running member, knows a leader, and has made progress recently. */
   readonly isReady: boolean;
   /**
-   * How the node has stopped making progress, if it has: for four seconds, or two election timeouts if that is longer, it
-   * has completed no read barrier, or its disk no write.
+   * Why the node is stalled; `undefined` if it is not. A node is stalled after four seconds (or two election timeouts,
+   * if longer) in which it could not confirm a linearizable read, or in which its disk completed none of its pending
+   * writes. A full disk can also stall it.
    */
   readonly stall: string | undefined;
   /** Whether the node knows that its removal from the cluster is complete. */
@@ -37,7 +38,7 @@ export interface NodeStatus {
   readonly applied: SnapshotMeta | undefined;
   /** Whether the state was found to differ from that of the other nodes. Calls are then refused until it is repaired. */
   readonly diverged: boolean;
-  /** The damage because of which the node does not vote until a leader has repaired its log, if any. */
+  /** Describes the damage to the node's log, if any. The node does not vote until a leader has repaired the log. */
   readonly damage: string | undefined;
   /** Why the latest snapshot failed, if it did. */
   readonly snapshotFailure: string | undefined;
@@ -45,17 +46,17 @@ export interface NodeStatus {
   readonly pendingProposals: number;
   /** Number of pending reads. */
   readonly pendingReads: number;
-  /** Number of saves in flight. */
+  /** Number of writes to the log that are not durable yet. */
   readonly savesInFlight: number;
   /** Peer from which a snapshot is being received. */
   readonly receivingSnapshotFrom: NodeId | undefined;
   /** The founding voters of the cluster; none until an empty node has found its cluster. */
   readonly founders: readonly NodeId[];
-  /** Whether the voters that this node lists have taken effect; `undefined` if it lists none. */
+  /** Whether the list of voters in this node's `peers` option has taken effect; `undefined` without such a list. */
   readonly wantedVoters: WantedVotersStatus | undefined;
-  /** The epoch of the cluster; `undefined` until a new node has learned it. */
+  /** Id of the cluster's history, which changes at a restore or recovery; `undefined` until a new node learns it. */
   readonly epoch: Epoch | undefined;
-  /** Which peers have accepted or refused the disk of this node. */
+  /** Which peers have accepted or refused this node's storage. Peers refuse a node whose disk was wiped or replaced. */
   readonly admission: AdmissionStatus;
   /** Peers that differ from this node in their founding members or in a setting that all nodes must share. */
   readonly mismatches: readonly PeerMismatch[];
@@ -78,7 +79,7 @@ export interface NodeCounters {
   readonly proposalBatches: number;
   /** Accepted calls of `read`. */
   readonly reads: number;
-  /** Read barriers requested from the engine. */
+  /** Read barriers requested from the engine. A barrier lets a batch of reads see all writes committed before it. */
   readonly readBarriers: number;
   /** Calls of `readBounded` that were answered from the local state, without a barrier. */
   readonly boundedReadsLocal: number;
@@ -98,7 +99,7 @@ export interface NodeCounters {
   readonly snapshotsReceived: number;
 }
 
-/** The part of the status that needs neither addresses nor the history of calls. */
+/** The fields of the status that `statusOf` can collect from the node's parts. The node adds the other three. */
 export type LoopStatus = Omit<NodeStatus, 'isReady' | 'isRemoved' | 'reason'>;
 
 /** Collects the status from the parts of a node. */

@@ -54,7 +54,7 @@ function adviceOn(error: SynodError, caller: NodeCaller): string | undefined {
   return undefined;
 }
 
-/** Puts the path into the advice of a damaged storage, which does not know its own directory. */
+/** Replaces `DIR` in the error message of a damaged storage with the real path, which the storage does not know. */
 export function withDirectory(advice: string, directory: string): string {
   return advice.replace('recover-quorum --data DIR', () => `recover-quorum --data ${directory}`);
 }

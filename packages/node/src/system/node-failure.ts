@@ -6,12 +6,13 @@ import { withAdvice } from './advice.js';
 import { warn } from './node-warnings.js';
 
 /**
- * Warns of a failure, and returns the application's promise `failed`. It has no handler, so Node.js ends the process
- * unless the application adds one. Synod's own code may add one only when the application closes the node, or to open
- * the node again, as `embedShared` does.
+ * Returns the promise that the application sees as `failed`. When the node fails, a warning is emitted and the promise
+ * rejects. The rejection is unhandled on purpose, so Node.js ends the process unless the application adds a handler.
+ * Synod itself must therefore not handle it, except when the application closes the node, or when Synod reopens the
+ * failed node (`embedShared`).
  *
  * @param failure - Rejects when the node fails after a successful start.
- * @param saveEvidence - Writes what would otherwise be lost with the process. It must not take long.
+ * @param saveEvidence - Saves diagnostic data, such as a recording, before the process ends. It must not take long.
  */
 export async function reportFailure(
   { id, platform }: Pick<InternalNode<unknown>, 'id' | 'platform'>,
@@ -21,17 +22,20 @@ export async function reportFailure(
   const error = await failure.catch((reason: SynodError) => reason);
   warn(`${id} has stopped: ${error.message}`);
   await saveEvidence?.();
-  // The transport sends the reason to the peers at the end of this turn, so the process may end only in the next one.
+  // Wait one more turn of the event loop, so that the transport can send the reason to the peers before the exit.
   await new Promise<void>((resolve) => platform.defer(() => platform.defer(resolve)));
   throw error;
 }
 
-/** Returns a promise that rejects when the node fails, with advice for the caller of a library. */
+/** Returns a promise that rejects with the node's error when it fails; see `withAdviceOfNode`. */
 export function failureOf(node: InternalNode<unknown>): Promise<never> {
   return new Promise((_, reject) => node.onFailure((error) => reject(withAdviceOfNode(error, node))));
 }
 
-/** Returns the error with which a node has failed, with advice that names a member to join. */
+/**
+ * Extends an `IncarnationLostError` (the node's disk was wiped or replaced) with advice on how to join a replacement
+ * node. Returns other errors unchanged.
+ */
 export function withAdviceOfNode(error: SynodError, node: InternalNode<unknown>): SynodError {
   if (!(error instanceof IncarnationLostError)) return error;
   return withAdvice(error, { id: node.id, join: node.urlsOf(error.peer).peer });

@@ -1,9 +1,9 @@
-/** The few places where a simulation of applications replaces the operating system. */
+/** Lets a simulation that runs whole applications replace the functions that use the operating system. */
 
-/** Registered globally, so that a simulation also reaches a bundled copy of this package. */
+/** Key of the replacements on `globalThis`. With `Symbol.for`, a bundled copy of this package finds them too. */
 export const simulatedParts: unique symbol = Symbol.for('synod.simulatedParts');
 
-/** Returns what a simulation uses in place of a function. Outside of a simulated process, returns `undefined`. */
+/** Returns the simulation's replacement for the function `name`, or `undefined` outside a simulated process. */
 export function simulated<Part>(name: string): Part | undefined {
   return Reflect.get(globalThis, simulatedParts)?.[name];
 }

@@ -1,6 +1,7 @@
 /**
- * Time limits, delays, work in steps, and loading code on demand. This entry point loads nothing else of the node, so a
- * product can use it to load the rest within a time limit. Not a public interface: it can change in any release.
+ * Time limits, delays, work in steps, and loading code on demand. This entry point loads nothing else of the node, so
+ * another package can use it to load the rest within a time limit. Not a public interface: it can change in any
+ * release.
  */
 
 export { type LimitedTask, limitTask } from './limit-task.js';

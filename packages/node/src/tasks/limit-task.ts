@@ -1,22 +1,22 @@
-/** Gives a start or a recovery a time limit and an abort signal. */
+/** Runs a long task, such as starting or recovering a node, with a time limit and an abort signal. */
 import { type Clock, type Effect, InvalidArgumentError, SynodError } from '@synod/core';
 import { checkSignal, deferred, onAbort, parseKnown, parseTimeout } from '@synod/core/toolkit';
 
 /** Describes the work of {@link limitTask}. */
 export interface LimitedTask {
-  /** Its name in errors. */
+  /** The name of the task in error messages. */
   readonly what: string;
-  /** The effect of giving up. Default `unknown`. */
+  /** The `effect` of the error after a timeout or abort: whether anything may have changed. Default `unknown`. */
   readonly effect?: Effect;
-  /** The directory that it locks. If an abandoned task still uses this path, the new one waits for it. */
+  /** The directory that the task locks. The task first waits for any timed-out or aborted task that still uses it. */
   readonly directory?: string | undefined;
-  /** The caller's options, with the default of `directory`. */
+  /** The caller's options. They supply the default for `directory`, and must not contain `timeoutMs` or `signal`. */
   readonly options?: object & Pick<LimitedTask, 'directory'>;
   /** Default: the global timers. */
   readonly clock?: Pick<Clock, 'after'>;
 }
 
-/** Time after its limit in which a task can release what it holds, or still succeed, in milliseconds. */
+/** Time that a task gets after a timeout or abort to release its resources or still succeed, in milliseconds. */
 const graceMs = 100;
 const limitNames = ['timeoutMs', 'signal'];
 const taskSignals = new WeakSet<AbortSignal>();
@@ -26,8 +26,9 @@ const abandoned = new Map<string | undefined, Promise<unknown>>();
 /**
  * Runs work within the limits of a call, or rejects with `TIMED_OUT` or `ABORTED`.
  *
- * @param work - Its signal is aborted at the limit, and never after success. It must check the signal before a lasting
- * change, and after its last wait if it returns something to close. A task that is limited by this signal is part of the work.
+ * @param work - Receives a signal that is aborted on a timeout or abort, but never after success. The work must check
+ * the signal before each permanent change. If it returns a resource that must be closed, it must also check after its
+ * last `await`. A nested `limitTask` that is given this signal runs its work directly, without limits of its own.
  */
 export async function limitTask<Value>(
   { what, effect = 'unknown', options, directory = options?.directory, clock = { after } }: LimitedTask,

@@ -7,8 +7,9 @@ const loaded = new Set<string>();
 /**
  * Runs a dynamic import only while file descriptors are free, because Node.js never repeats an import that has failed.
  *
- * @param what - Names the code. Once it is loaded, later calls with this name need no descriptors. Two packages must
- * not share a name, because each has to find the code by itself.
+ * @param what - Names the code. Once it is loaded, later calls with this name skip the check for free descriptors. Two
+ * packages that import the same code must use different names, because Node.js opens files to resolve each package's
+ * import.
  * @param descriptors - How many files the import may open at once.
  * @throws SynodError `SYSTEM_REFUSED`, which is retryable unless the descriptors ran out during the import.
  */
@@ -20,7 +21,8 @@ export async function loadCode<Module>(
   const error = loaded.has(what) ? undefined : tryDescriptors(descriptors);
   if (isShortage(error)) throw typedSystemError(error, what);
   const module = await load().catch((cause: unknown) => {
-    // Node.js reports a package as missing if it cannot open its package.json.
+    // A shortage can look like another error, so test again. Without a free descriptor, Node.js cannot open
+    // package.json and reports the package as missing.
     if (!isShortage(cause) && !isShortage(tryDescriptors(descriptors))) throw cause;
     const message = `${what} cannot be loaded (${Object(cause).message}): raise ulimit -n and restart the process, because Node.js remembers a failed import`;
     throw new SynodError({ code: 'SYSTEM_REFUSED', message, cause });

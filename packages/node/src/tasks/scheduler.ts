@@ -3,23 +3,25 @@
  * never wait long. Node.js reads up to 2 MiB from every socket before it runs a timer, and one event can wake thousands
  * of calls.
  *
- * Work asks for time between its steps, and each question counts as a small amount of time. So a turn also ends in a
- * simulation, whose clock stands still while code runs.
+ * Each turn has a time budget: one part for the requests of clients, and a reserved part for applying entries and for
+ * snapshots. Between its steps, work checks whether time is left. Besides reading the clock, the scheduler counts a
+ * small fixed cost for each step. The budget therefore also runs out in a simulation, whose clock stands still while
+ * code runs.
  */
 import type { Clock, Defer } from '@synod/core';
 
 /** The budget of a turn, in milliseconds. A step that has begun can exceed it. */
 const turnMs = 15;
-/** The part of it that clients cannot use, so that applying and snapshots progress under any load. */
+/** The part of `turnMs` that clients cannot use, so that applying entries and snapshots progress under any load. */
 const reservedMs = 5;
 const clientsMs = turnMs - reservedMs;
 /** The least time that a waiting task gets. */
 const shareMsMin = 0.1;
-/** The least time that a step counts as. */
+/** The default cost that is counted for one step. */
 const stepMsMin = 0.004;
-/** What a step of a snapshot counts as. It is limited by its size. */
+/** The cost that is counted for one step of a snapshot. These steps are limited by size, and are not timed. */
 const snapshotStepMs = 2;
-/** What a task of a {@link WorkQueue} counts as, for the promise callbacks that follow it. */
+/** The cost that is counted for a task of a {@link WorkQueue}. It covers the promise callbacks that run afterwards. */
 const queuedTaskMs = 0.04;
 
 /** The time budget of one event loop. Nodes that share an event loop should share a scheduler. */
@@ -27,15 +29,21 @@ export class Scheduler {
   readonly #clock: Clock;
   readonly #defer: Defer;
   #isInTurn = false;
-  /** The end of the clients' part, which begins with their first step in this turn, and the work counted since. */
+  /**
+   * The clients' part of a turn begins with their first step. It ends when the clock reaches `#endMs`, or when the
+   * counted cost of their steps, `#countedMs`, reaches `clientsMs`.
+   */
   #endMs: number | undefined;
   #countedMs = 0;
-  /** The same two limits for the task that runs. */
+  /** The running task must stop when the clock reaches `#shareEndMs`, or `#countedMs` reaches `#shareCountedMsMax`. */
   #shareEndMs = 0;
   #shareCountedMsMax = 0;
   /** Tasks that wait for time, oldest first. */
   readonly #waiting = new Set<() => void>();
-  /** Number of deferred calls of `#runOldest`. Each task has its own call, so that its promise callbacks count. */
+  /**
+   * Number of callbacks that are scheduled to run waiting tasks. Each runs only one task, so that the task's promise
+   * callbacks run, and use up time, before the next task starts.
+   */
   #runners = 0;
   #reservedUsedMs = 0;
   /** Number of users of the reserved part in this turn, and in the one before. */
@@ -85,7 +93,7 @@ export class Scheduler {
 
   /**
    * Takes a share of the reserved part of this turn, for work that is done now and without a pause. The caller always
-   * does one step. After each step it calls the result, which returns whether there is time for another.
+   * does one step. After each step it calls the returned function, which tells whether there is time for another.
    */
   reserve(): () => boolean {
     this.#startTurn();
@@ -153,7 +161,7 @@ export class Scheduler {
   };
 }
 
-/** Tasks of one kind. Together they wait as one task of the scheduler, so that their number delays no other work. */
+/** A queue of similar tasks. The scheduler treats it as a single task, so a long queue does not delay other work. */
 export class WorkQueue {
   /** The tasks that wait, oldest first. Only this class changes the list. */
   readonly waiting: (() => void)[] = [];
@@ -170,14 +178,14 @@ export class WorkQueue {
     return this.#isPaused;
   }
 
-  /** Runs a task now, unless an earlier one has used up the time. It must not throw. */
+  /** Runs a task now, or queues it if earlier tasks have used up the time. The task must not throw. */
   run(task: () => void): void {
     if (this.#isPaused) return void this.waiting.push(task);
     task();
     this.count(queuedTaskMs);
   }
 
-  /** Counts a task that the caller has run itself because the queue was not paused, as at least `stepMs`. */
+  /** Counts the cost `stepMs` for a task that the caller has run without `run`. Pauses the queue if time is up. */
   count(stepMs?: number): void {
     if (!this.#isPaused && !this.#scheduler.hasTime(stepMs)) this.#pause();
   }

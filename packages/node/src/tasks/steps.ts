@@ -9,7 +9,10 @@ const itemBytes = 256;
 /** Work of one step: at most 512 items, which take about a millisecond. */
 const stepBytes = 128 * 1024;
 
-/** Work in the current step. No result may depend on it. */
+/**
+ * Bytes counted in the current step. All generators share this counter, so the points at which a generator yields can
+ * vary, and must not affect its result.
+ */
 let work = 0;
 
 /** Counts one item of `bytes` towards the current step. */
@@ -25,7 +28,7 @@ export function isStepFull(bytes = 0): boolean {
   return true;
 }
 
-/** Runs one step. Little work always ends within its first step, whatever ran before. */
+/** Runs one step. Resets the counter first, so that work smaller than `stepBytes` finishes without yielding. */
 export function nextStep<Value>(steps: Steps<Value>): IteratorResult<void, Value> {
   work = 0;
   return steps.next();

@@ -18,7 +18,7 @@ export interface EventLog<Event> {
 export interface LoggedEvent<Event> {
   /** Position in the log. To continue after this event, begin at `position + 1`. */
   readonly position: number;
-  /** The epoch in which the position is valid. It changes with each restore or recovery of a quorum. */
+  /** A number that changes with each restore or quorum recovery. A position is valid only within its epoch. */
   readonly epoch: number;
   /** A copy of the event. */
   readonly event: Event;
@@ -29,9 +29,9 @@ export interface EventCursor {
   /** Position of the first event. */
   readonly from: number;
   /**
-   * The `epoch` of the event or handler from which the position comes. A restore from a backup begins a new epoch, in which
-   * the same positions can mean other events. Default 0, the epoch of a cluster that was never restored. With `from: 0`,
-   * the default is the current epoch.
+   * The epoch in which `from` was obtained: the `epoch` of an event, or of a handler's context. A restore from a backup
+   * begins a new epoch, in which the same positions can mean other events. Default 0, the epoch of a cluster that was
+   * never restored. With `from: 0`, the default is the current epoch.
    */
   readonly epoch?: number | undefined;
 }

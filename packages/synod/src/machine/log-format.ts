@@ -1,11 +1,14 @@
-/** Format of the entries in the log. Their body has the changes that the leader has computed, and notices for the callers. */
+/**
+ * Format of the log entries. The *body* of an entry holds the state changes that the leader has computed, and
+ * *notices*, which tell nodes about their sessions and calls.
+ */
 import { ByteReader, ByteWriter, DecodeError, decodeUtf8 } from '@synod/core';
 import { decode, encode } from '../state/codec.js';
 import type { Notice } from './sessions.js';
 
-/** An entry of the log. A large body is cut into the parts of several entries, and the last applies them all. */
+/** An entry of the log. A large body is split over several entries, and is applied with the last of them. */
 export interface Entry {
-  /** Id of the entry from whose state this one was computed. After any other entry, this one is void. */
+  /** Id of the preceding entry. Nodes ignore this entry unless the last entry that took effect has this id. */
   readonly previous: number;
   readonly id: number;
   /** Names of the handlers, for recordings and the dashboard. */

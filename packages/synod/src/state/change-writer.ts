@@ -1,6 +1,9 @@
 /**
- * Writes the changes of transactions in the format of `changes.ts`. A large new value is described by what it shares with
- * the state, so that filtering a list, moving a subtree or spreading an object stays small in the log.
+ * Encodes the changes of transactions for a log entry, as the list of tokens that `changes.ts` defines. The tokens
+ * refer to a container (an object, map, set or array) by a number, which an `open` operation assigns.
+ *
+ * A large new value is written as a recipe: instructions to build it from data that is already in the state. This keeps
+ * the entry small when a command filters a list, moves a subtree or spreads an object.
  */
 import { operations, type Piece, type Recipe } from './changes.js';
 import {
@@ -19,19 +22,31 @@ import type { Change } from './state-tree.js';
 import type { Edits } from './transaction.js';
 import type { WorkingTree } from './working-tree.js';
 
-/** Size up to which a value is written as it is, in bytes. */
+/**
+ * A value of up to this many bytes is written in full, without a recipe. The exception is a splice that removes
+ * containers from an array and inserts them again, as in sorting. It gets a recipe at any size.
+ */
 const literalBytesMax = 512;
-/** Number of members from which a new container is worth an index of a container that it does not replace. */
+/**
+ * If a new container has at least this many keys, the writer checks whether it was copied from elsewhere in the state,
+ * as in `a = { ...b }`. For fewer keys, it is not worth indexing the keys of `b`.
+ */
 const indexedMembersMin = 256;
-/** Number of old elements that are compared with a new one before the index is used. */
+/**
+ * When a new array replaces an old one, the writer searches the old array for elements whose origin it does not know.
+ * It first tries this many positions, starting just after the previous match.
+ */
 const lookahead = 4;
-/** Depth from which a changed value is written as it is. A recipe nests three times as deep, and the codec is recursive. */
+/**
+ * Nesting depth from which values are written in full. Each level of a value takes three levels of arrays in a recipe,
+ * so a deep recipe could overflow the stack of the recursive codec.
+ */
 const recipeDepthMax = 32;
 
-/** A container that has a number in the entry. */
+/** A container that has been assigned a number in this log entry. */
 interface Opened {
   readonly number: number;
-  /** Its last change, and the number of tokens up to the end of that. */
+  /** The container's last change. `end` is the length of `tokens` just after that change was written. */
   last: Change | undefined;
   end: number;
 }
@@ -41,14 +56,14 @@ export class ChangeWriter {
   /** The changes for the log, and their approximate size in bytes. */
   readonly tokens: unknown[] = [];
   bytes = 0;
-  /** The same changes by reference, for the leader's own tree. */
+  /** The same changes with direct references to their containers. The leader applies these to its own state. */
   readonly changes: Change[] = [];
   readonly #tree: WorkingTree;
   readonly #opened = new Map<Container, Opened>();
-  /** Number of tokens up to the last recipe, which may read what they have written. */
+  /** Length of `tokens` after the last recipe. The recipe may depend on earlier tokens, so they must not change. */
   #readTokens = 0;
   #origins: Edits['origins'];
-  /** Positions of the elements or keys of containers, before the transaction that is being written. */
+  /** For each container, caches the positions that its elements or keys had before the current transaction. */
   #indexes: Map<Container, Map<unknown, number>> | undefined;
 
   constructor(tree: WorkingTree, root: Keyed) {
@@ -57,10 +72,12 @@ export class ChangeWriter {
   }
 
   /**
-   * Writes the changes of a transaction on the root or on its `state`, and adds them to the working tree.
+   * Appends a transaction's changes to `tokens`, and adds them to the working tree (the leader's uncommitted state).
+   * The transaction must have run on `root` or on `root.state`.
    *
    * @param bytes - Size of what the transaction adds to the entry besides these changes.
-   * @returns The sum if it is above `bytesMax`. Nothing has changed then.
+   * @returns `undefined` on success. If `bytes` plus the size of the changes exceeds `bytesMax`, returns that total and
+   * writes none of the changes.
    */
   write({ drafts, origins }: Edits, bytes = 0, bytesMax = Number.POSITIVE_INFINITY): number | undefined {
     this.#origins = origins;
@@ -94,7 +111,8 @@ export class ChangeWriter {
   #add(opened: Opened, change: Change, isBuilt = false, isCleared = false): void {
     const { tokens } = this;
     const { number, last, end } = opened;
-    // A counter that several commands change is written once.
+    // If the container's last change also set this key to a number, overwrite that token. A counter that several
+    // commands increment is then written only once.
     if (setsNumber(change) && setsNumber(last) && last.key === change.key && end > this.#readTokens) {
       tokens[end - 1] = last.value = change.value;
       return;
@@ -126,7 +144,10 @@ export class ChangeWriter {
     return this.#opened.set(container, { number: this.#opened.size, last: undefined, end: 0 }).size - 1;
   }
 
-  /** A handler may have moved an element before it looked at it, so its position is checked. */
+  /**
+   * Returns a container's key or position in `parent` before the transaction. In an array, the recorded `key` can be
+   * wrong, because the command may have moved the element before reading it. The position is then looked up.
+   */
   #keyIn(parent: Place, { container, key }: Place): Key {
     if (!Array.isArray(parent.container) || this.#childAt(parent, key) === container) return key;
     return this.#indexOf(parent).get(container);
@@ -141,7 +162,7 @@ export class ChangeWriter {
     return this.#describeList(value, place, 0, position, removed);
   }
 
-  /** Describes a value that takes the place of a member of `parent`. Returns `undefined` if it shares nothing. */
+  /** Returns a recipe for the new `value` of `key` in `parent`, or `undefined` if it is to be written in full. */
   #describe(value: unknown, parent: Place | undefined, key: Key, depth = 0): Recipe | undefined {
     if (depth >= recipeDepthMax || plainSize(value) <= literalBytesMax) return undefined;
     const old = parent && this.#childAt(parent, key);
@@ -158,7 +179,12 @@ export class ChangeWriter {
       : this.#describeKeyed(value, source, depth);
   }
 
-  /** @param removed - The elements that a splice removes, with their positions. Those that it puts back are moved. */
+  /**
+   * Returns a recipe for a new array, or `undefined` if the array shares nothing with the state.
+   *
+   * @param removed - The elements that a splice removes, with their positions. If `list` contains one of these
+   * containers again, the recipe moves it instead of copying it.
+   */
   #describeList(
     list: readonly unknown[],
     source: Place | undefined,
@@ -194,7 +220,8 @@ export class ChangeWriter {
 
   #describeKeyed(keyed: Keyed, replaced: Place | undefined, depth: number): Recipe | undefined {
     const keys = [...keysOf(keyed)];
-    // The members may have been spread from a container in another place.
+    // `keyed` may be a copy of a container elsewhere in the state, as in `a = { ...b }`. To find `b`, take one value as
+    // a sample (that of the middle key), and look up the container from which it was copied.
     const sample =
       keys.length < indexedMembersMin
         ? undefined
@@ -249,7 +276,10 @@ export class ChangeWriter {
   }
 }
 
-/** Returns the lengths of the common ends of two texts or byte arrays, and what the new one has between them. */
+/**
+ * Compares two strings or byte arrays. Returns the length of their common prefix, the middle part of `value`, and the
+ * length of their common suffix. Returns `undefined` if they share neither a prefix nor a suffix.
+ */
 function sharedEnds(old: unknown, value: unknown): [number, string | Uint8Array, number] | undefined {
   const areTexts = typeof old === 'string' && typeof value === 'string';
   if (!areTexts && !(old instanceof Uint8Array && value instanceof Uint8Array)) return undefined;
@@ -258,7 +288,7 @@ function sharedEnds(old: unknown, value: unknown): [number, string | Uint8Array,
   let tail = 0;
   while (head < most && old[head] === value[head]) head++;
   while (head + tail < most && old.at(-1 - tail) === value.at(-1 - tail)) tail++;
-  // Half of a surrogate pair cannot be encoded.
+  // Do not cut inside a surrogate pair, because half of a pair cannot be encoded.
   const splitsPair = (at: number) => typeof value === 'string' && (value.codePointAt(at - 1) ?? 0) > 0xffff;
   if (splitsPair(head)) head--;
   if (splitsPair(value.length - tail)) tail--;

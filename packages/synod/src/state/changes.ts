@@ -1,7 +1,10 @@
 /**
- * The format of changes in the log, and how a node applies them. Changes are a flat list of tokens: an operation, the
- * number of a container, and the arguments. The root has the number 0. Each command first opens containers and builds
- * values, which refers to the state before the command, and then writes. The order of keys follows from that of the writes.
+ * The format of state changes in the log, and how a node applies them. Changes are a flat list of tokens: an operation,
+ * the number of a container (an object, map, set or array), and the arguments. The root has the number 0.
+ *
+ * Two operations only read the state: `open` gives a container its number, and `build` prepares a new value. For each
+ * command they come before the writes, so they see the state from before that command. The order of a container's keys
+ * is not encoded: it results from the order of the writes.
  */
 import { DecodeError } from '@synod/core';
 import {
@@ -17,8 +20,8 @@ import { copyPlain } from './plain-data.js';
 import type { StateTree } from './state-tree.js';
 
 /**
- * `open` gives the next number to a child of a container. `build` has only a {@link Recipe}, and queues its value for the
- * next `setBuilt` or `spliceBuilt`.
+ * The operation codes. `open` assigns the next unused number to a child of a container. `build` takes a {@link Recipe}
+ * and no container. It builds the value and queues it; each `setBuilt` or `spliceBuilt` takes one value off the queue.
  */
 export const operations = {
   open: 0,
@@ -31,10 +34,10 @@ export const operations = {
   spliceBuilt: 7,
 } as const;
 
-/** Describes a new value by what it shares with the state. */
+/** Instructions to build a new value, reusing data that is already in the state. */
 export type Recipe =
   | readonly [type: 'value', value: unknown]
-  /** A text or byte array that keeps the two ends of an old one. */
+  /** Joins the first `head` and last `tail` units of the string or bytes at `key`, with `middle` between them. */
   | readonly [
       type: 'ends',
       container: number,
@@ -45,7 +48,11 @@ export type Recipe =
     ]
   | readonly [type: 'list' | 'object' | 'map' | 'set', pieces: readonly Piece[]];
 
-/** One member of a new container, or consecutive members of an old one. Moved elements keep their numbers. */
+/**
+ * A part of a new container: either one member with its own recipe, or `count` consecutive members of an existing
+ * container. With `isMoved`, these members are moved instead of copied. A member that already has a number from `open`
+ * can then still be changed through that number.
+ */
 export type Piece =
   | readonly [key: Key, recipe: Recipe]
   | [container: number, position: number, count: number, isMoved: boolean];
@@ -91,7 +98,7 @@ function build(recipe: Recipe, opened: readonly unknown[]): unknown {
   const made = Reflect.construct(containerTypes[recipe[0]], []) as Container;
   const add = (key: Key, value: unknown) =>
     Array.isArray(made) ? made.push(value) : setKey(made, key, value);
-  // A container with keys takes all its runs from one source.
+  // In the recipe of an object, map or set, all ranges come from the same source, so its keys are listed only once.
   let keys: readonly Key[] | undefined;
   for (const piece of recipe[1]) {
     if (piece.length === 2) {

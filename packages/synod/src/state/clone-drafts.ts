@@ -1,9 +1,12 @@
-/** Lets `structuredClone`, which refuses proxies, copy the state while a handler or query runs. */
+/** Lets command handlers and queries pass the state to `structuredClone`, although they see it through proxies. */
 import { copyPlain } from './plain-data.js';
 
 let isCloning = false;
 
-/** Wraps `structuredClone` while some work runs, unless it is read-only. Several handlers can share one call. */
+/**
+ * Runs `work` with the global `structuredClone` replaced by a version that also copies proxies. If the global is
+ * read-only, `work` runs with the native version. Nested calls reuse the replacement of the outer call.
+ */
 export function cloningDrafts<Value>(work: () => Value): Value {
   if (isCloning) return work();
   const native = globalThis.structuredClone;
@@ -11,7 +14,7 @@ export function cloningDrafts<Value>(work: () => Value): Value {
     try {
       return native(value, options);
     } catch (error) {
-      // A library may have kept a reference to this function.
+      // A library may have kept this wrapper and called it after `work` ended. Behave like the native function then.
       if (!isCloning) throw error;
       return copyPlain(value, 'the argument of structuredClone') as typeof value;
     }

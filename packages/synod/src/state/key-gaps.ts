@@ -1,18 +1,19 @@
 /**
- * The memory between the integer keys of an object. V8 keeps the values of small integer keys in an array, so each copy of
- * `{ 1000: 0 }` takes 12 kB. The constants are those of V8's `JSObject`: `kMaxGap`, `kMaxUncheckedFastElementsLength` and
- * `NewElementsCapacity`.
+ * Estimates the memory that an object wastes on gaps between its integer keys. V8 keeps the values of small integer
+ * keys in a backing array, so each copy of `{ 1000: 0 }` takes 12 kB. The constants come from V8's `JSObject`:
+ * `kMaxGap`, `kMaxUncheckedFastElementsLength` and `NewElementsCapacity`.
  */
 
 /** A key this far beyond the end of the array makes V8 use a hash table instead. */
 const gapSlotsMax = 1024;
-/** V8 keeps a longer array only if its size is in proportion to the number of keys. */
+/** Beyond this length, V8 keeps the backing array only if enough of its slots are used. */
 const sparseSlotsMax = 5000;
 const slotBytes = 8;
 
 /**
- * Estimates the unused bytes in a copy of an object, without those in its values. The array counts even if a later key
- * would turn it into a hash table, because a schema's copy may leave that key out.
+ * Estimates the unused bytes in the backing array of an object's copy, not counting nested objects. For
+ * `{ 1000: 0, 999999: 0 }`, V8 uses a hash table and has no gaps. The gap before 1000 is counted anyway, because input
+ * validation may copy the object without the larger key.
  *
  * @param names - The result of `Object.keys`, which begins with the integer keys in ascending order.
  */

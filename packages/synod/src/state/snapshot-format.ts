@@ -2,7 +2,7 @@
  * Writes a state in pieces, and reads it again. The state is flattened to a list of tokens, depth first:
  *
  * - an array `[type, size]` begins a container; it is followed by `size` elements or key-value pairs;
- * - an object is a record that contains only scalars;
+ * - an object is a record: a small plain object that contains only scalars, written as a single token;
  * - anything else is a scalar, a date or a byte array.
  *
  * Each piece consists of a length (four bytes, little-endian), followed by that many bytes of tokens in MessagePack.
@@ -29,7 +29,7 @@ const pieceBytes = 32 * 1024;
 const recordKeysMax = 32;
 
 /**
- * The state as it was at one moment, so that commands can continue while a snapshot is written. It keeps the old value of
+ * Preserves the state of one moment, so that commands can continue while a snapshot is written. Keeps the old value of
  * everything that has changed since.
  */
 export class Capture {
@@ -58,7 +58,7 @@ export class Capture {
     return values?.has(key) === true ? values.get(key) : valueAt(container, key);
   }
 
-  /** Returns an object as it was, if it was a small record of scalars. */
+  /** Returns the captured content of an object, or `undefined` if it has too many keys or a non-scalar value. */
   record(object: Keyed, names: readonly Key[]): Keyed | undefined {
     if (names.length > recordKeysMax) return undefined;
     const isChanged = this.#values.has(object);
@@ -156,7 +156,7 @@ export class StateReader implements StateMachineRestore {
   }
 
   /**
-   * Passes the state on.
+   * Passes the complete state to the `restored` callback.
    *
    * @throws DecodeError when it is incomplete.
    */
@@ -174,7 +174,7 @@ export class StateReader implements StateMachineRestore {
         `a container of the snapshot has the type ${String(type)} and the size ${String(size)}`,
       );
     const container = new Type() as Container;
-    // The digest is built along with the state, so that a large state is not hashed in one long step.
+    // Start the digest while the container is empty. `#place` updates it, so a large state is not hashed all at once.
     digestOf(container);
     this.#open.push({ container, left: Type === Object || Type === Map ? 2 * size : size, key: undefined });
     if (size === 0) this.#close(container);

@@ -16,9 +16,12 @@ export type Change =
 
 /** A tree of plain data. Once a tree has been built, all changes must go through these methods, which also update its digest. */
 export class StateTree {
-  /** Old values for the snapshots that are being written. */
+  /** One capture per snapshot in progress. It keeps the old values of all that has changed since the snapshot began. */
   #captures: readonly Capture[] = [];
-  /** A reader can drop a snapshot without ending it. Until it is garbage, that looks like a slow reader. */
+  /**
+   * Releases the capture of a snapshot whose reader dropped the iterator without finishing it. This has to wait for
+   * garbage collection, because until then such a reader cannot be told from a slow one.
+   */
   readonly #abandoned = new FinalizationRegistry<Capture>((capture) => this.#release(capture));
   /** Called at each change. The key is `undefined` if any part of the container may have changed. */
   onChange: ((container: Container, key: Key) => void) | undefined;

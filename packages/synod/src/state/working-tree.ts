@@ -1,6 +1,7 @@
 /**
- * The leader's view of the state: the committed tree with the changes that are still in flight. It never changes a
- * container itself, so reads and snapshots see only committed data, and the view can be dropped at any time.
+ * The leader's view of the state: the committed tree plus the changes that are in flight (not committed yet). These
+ * changes are kept in an `Overlay` for an object, map or set, and in a copy for an array. They reach the containers
+ * only in `commit`, so reads and snapshots see only committed data, and the view can be dropped at any time.
  */
 import {
   type Container,
@@ -16,7 +17,7 @@ import {
 } from './container.js';
 import type { Change, StateTree } from './state-tree.js';
 
-/** Length from which the copy of an array is kept after its changes are committed, so that it is made only once. */
+/** An array of at least this length keeps its copy after a commit, so that the next change need not copy it again. */
 const keptLengthMin = 128;
 
 /** The containers that have changes in flight. */
@@ -48,9 +49,12 @@ export class WorkingTree {
     else overlay.add(change);
   }
 
-  /** Moves the oldest changes to the committed tree. Their values keep their identity, because later changes refer to them. */
+  /**
+   * Applies `changes`, which must be the oldest in flight, to the committed tree. Their values are stored without
+   * copying, because later changes may refer to the same objects.
+   */
   commit(changes: readonly Change[], tree: StateTree): void {
-    // Much faster than removing the overlays one by one.
+    // If no change remains in flight, drop all overlays at once. That is much faster than removing them one by one.
     const isLast = changes.at(-1) === this.#newest;
     if (isLast) this.#overlays = new Map();
     for (const change of changes) {
@@ -69,19 +73,25 @@ export class WorkingTree {
 
 type KeyChange = Exclude<Change, { type: 'splice' }>;
 
-/** The last change of a key, and the change that has put the key at the end. */
+/**
+ * The unapplied changes of one key. `last` is the most recent. `appended` is the change, if any, that inserted the key
+ * while it was absent, and so placed it at the end of the key order.
+ */
 interface Pending {
   readonly last: KeyChange;
   appended: KeyChange | undefined;
 }
 
-/** An object, map or set with changes that are not applied yet, without a copy. A draft has one on top of the view's. */
+/**
+ * Shows an object, map or set (the base) with unapplied changes, without copying it. Overlays can be stacked: a running
+ * command keeps its writes in its own overlay, whose base may be an overlay of the `WorkingTree`.
+ */
 export class Overlay extends MapLike {
   /** Number of keys of a map or set. */
   size: number;
   readonly #base: Keyed;
   #newest: Pending | undefined;
-  /** The changed keys in the order in which they were appended. Most overlays have only one, and need no map. */
+  /** The changes of each key, with inserted keys in insertion order. Created lazily: one key needs only `#newest`. */
   #all: Map<Key, Pending> | undefined;
 
   constructor(base: Keyed) {
@@ -102,7 +112,7 @@ export class Overlay extends MapLike {
     return this;
   }
 
-  /** Forgets a change that the base now has. Returns whether it was the last. */
+  /** Forgets a change that has been applied to the base. Returns `true` if the overlay has no changes left. */
   retire(change: KeyChange): boolean {
     const pending = this.pending(change.key);
     if (pending?.last === change) this.#all?.delete(change.key);
@@ -110,7 +120,7 @@ export class Overlay extends MapLike {
     return this.#newest?.last === change;
   }
 
-  /** Returns the fewest changes that give the base this content. A key that has moved to the end is deleted first. */
+  /** Returns the fewest changes that make the base equal this overlay. A key moves to the end by a delete and a set. */
   changes(): KeyChange[] {
     const newest = this.#newest;
     if (!this.#all && newest?.last.type === 'set' && !newest.appended) return [newest.last];
@@ -135,7 +145,7 @@ export class Overlay extends MapLike {
 
   keys(): Iterable<Key> {
     if (!isRecord(this.#base instanceof Overlay ? this.#base.#base : this.#base)) return this.#keys();
-    // An object lists its integer keys first.
+    // Build a real object to get JavaScript's key order, in which integer keys come first.
     return Object.keys(Object.fromEntries(Array.from(this.#keys(), (key) => [key, 0])));
   }
 
