@@ -50,7 +50,8 @@ export function parseNodeAddresses(
 ): readonly NodeAddress[] {
   const seen = new Set<NodeId>();
   return text.split(',').map((item) => {
-    // A password can contain an equals sign, but an id no colon.
+    // Ids contain no colon, so a colon before the first `=` means that the item is a URL without an id. Do not split
+    // it: the `=` may be part of a password, which the error message would then quote.
     const equals = /^[^=]*:/.test(item) ? -1 : item.indexOf('=');
     const id = parseNodeId(item.slice(0, Math.max(0, equals)).trim(), `the node in ${option}`);
     if (seen.has(id)) throw new InvalidArgumentError(`${option} contains ${id} twice`);

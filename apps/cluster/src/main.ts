@@ -5,7 +5,8 @@
  */
 const [, program = '', ...args] = process.argv;
 const loadServer = () => import('./server.js');
-// With pnpm and on Windows, a wrapper script hides the name `synod-etcd`, so also check for a leading etcd flag.
+// With pnpm and on Windows, a wrapper script starts this file, so `program` does not end in `synod-etcd`. To cover that
+// case, also check whether the first argument is one of etcd's flags.
 const isEtcd =
   program.endsWith('etcd') || (args[0]?.startsWith('-') && (await loadServer()).isFlagOfEtcd(args[0]));
 const [command, ...flags] = isEtcd ? ['etcd', ...args] : args;

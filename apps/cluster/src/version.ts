@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { fieldOf, parseJson } from '@synod/etcd-server/internal/http';
 
-// `src` and `dist` are both directly below the package's folder.
+// The same relative path works from `src` and from `dist`, because both are directly below the package's folder.
 const manifest = parseJson(readFileSync(new URL('../package.json', import.meta.url), 'utf8'));
 
 /** Version of the program, such as `0.1.0`. */

@@ -1,6 +1,6 @@
 /**
- * Entry point. Selects the page by the URL fragment. The pages that bundle the packages are loaded when they
- * are first opened.
+ * Entry point. Selects the page by the URL fragment. The recordings and playground pages are loaded only when they are
+ * first opened, because they are large: they bundle the consensus engines and other Synod packages.
  */
 import { type ComponentChildren, render } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
@@ -46,6 +46,6 @@ function LazyPage({ page }: { readonly page: keyof typeof loaders }) {
   );
 }
 
-// index.html loads the styles, so that they apply before the first paint.
+// The styles are not imported here. index.html loads them, so that they apply before the first paint.
 const page = document.getElementById('page');
 if (page !== null) render(<Pages />, page);

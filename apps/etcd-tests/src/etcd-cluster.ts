@@ -5,7 +5,7 @@ import * as path from 'node:path';
 import { reserveAddress, Subprocess, waitFor } from '@synod/testing/internal/processes';
 import { HttpClient, programFile } from './synod-program.js';
 
-/** The program `etcd`, and `synod etcd` with each engine. */
+/** The servers that a cluster can run: etcd itself, or `synod etcd` with the Raft or the Multi-Paxos engine. */
 export const serverKinds = ['etcd', 'raft', 'paxos'] as const;
 /** One of {@link serverKinds}. */
 export type ServerKind = (typeof serverKinds)[number];
@@ -15,7 +15,7 @@ export interface MemberPlace {
   readonly name: string;
   readonly clientUrl: string;
   readonly peerUrl: string;
-  /** Where it listens, if `peerUrl` is that of a proxy. */
+  /** The URL on which the member listens for peers. Needed only if `peerUrl` points to a proxy. */
   readonly peerListenUrl?: string;
   readonly directory: string;
   /** Additional environment variables. */
@@ -30,9 +30,9 @@ export interface Member extends MemberPlace {
 interface ClusterOptions {
   /** Number of members. Default 3. */
   readonly size?: number;
-  /** The program `etcd`. Default: the one in the PATH. */
+  /** Path of the `etcd` executable. Default: the one in the PATH. */
   readonly etcd?: string;
-  /** Directory in which the cluster creates its own. Default: the system's temporary directory. */
+  /** Parent of the cluster's temporary directory. Default: the system's temporary directory. */
   readonly data?: string;
   /** Additional flags of all members. */
   readonly flags?: readonly string[];

@@ -1,4 +1,4 @@
-/** Access to the program `synod`: its file, and an HTTP client for its nodes. */
+/** Locates the `synod` executable, and provides an HTTP client for requests to its nodes. */
 import { readFileSync } from 'node:fs';
 import * as http from 'node:http';
 import { createRequire } from 'node:module';

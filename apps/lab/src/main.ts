@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 interface Subcommand {
   /** One-line description for the list. */
   readonly summary: string;
-  /** Loads the command, or a function that parses the flags itself. Loads only the dependencies of this subcommand. */
+  /** Imports the subcommand on demand. It exports a `command`, or a function `run` that parses the flags itself. */
   readonly load: () => Promise<{ readonly command: Command } | { readonly run: Run }>;
 }
 

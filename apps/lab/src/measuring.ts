@@ -28,7 +28,7 @@ export function quantile(values: readonly number[], share: number): number {
   return sorted[Math.min(Math.floor(sorted.length * share), sorted.length - 1)] ?? 0;
 }
 
-/** Runs an action `count` times, with at most `inFlight` at once. Returns `count`, rounded up. */
+/** Runs an action `count` times, with at most `inFlight` at once. Returns the number of calls made. */
 export async function concurrently(count: number, inFlight: number, act: (turn: number) => unknown) {
   let next = 0;
   const work = async () => {

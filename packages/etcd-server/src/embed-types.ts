@@ -5,7 +5,7 @@ import type { ApplicationOptions } from '@synod/node/system';
 import type { ApplicationNode, MonitoringOptions } from './http/application-node.js';
 import type { PortTls } from './http/client-access.js';
 
-/** Options of {@link embed}. Those of the node are the same as for `open` of the package `synod`. */
+/** Options of {@link embed}. The options for the node are the same as for `open` in the package `synod`. */
 export interface EmbedOptions extends ApplicationOptions, SettingOptions<StoreSettings> {
   /** Opens a port for `etcdctl` and for clients in other processes. Default: none. */
   readonly serve?: ServeOptions | undefined;
@@ -19,9 +19,12 @@ export interface EmbedOptions extends ApplicationOptions, SettingOptions<StoreSe
 export interface ServeOptions {
   /** TCP port; 0 for any free one. */
   readonly port: number;
-  /** Address to listen on. Default `127.0.0.1`, which other machines cannot reach. Others need `token` or `tls.ca`. */
+  /** Address to listen on. Default `127.0.0.1`. An address that other machines can reach needs `token` or `tls.ca`. */
   readonly host?: string | undefined;
-  /** URL that the member list shows to clients. Default: `host` and `port`; for a wildcard, the host of this node's address. */
+  /**
+   * URL that the member list shows to clients. Default: built from `host` and `port`. If `host` is a wildcard such as
+   * `0.0.0.0`, the host of this node's peer address is used instead.
+   */
   readonly url?: string | undefined;
   /**
    * Key and certificate of the port. With `ca`, clients must present a certificate that this authority has signed. Each is
@@ -34,8 +37,8 @@ export interface ServeOptions {
    */
   readonly token?: string | readonly string[] | undefined;
   /**
-   * Serves the routes of `requestHandler` on this port too, for the commands of the program `synod`, with this token.
-   * It allows reading and changing all data, and changing the members. Default: not served.
+   * Token for operators. If it is set, this port also serves the routes of `requestHandler`, which the `synod` commands
+   * use. The token allows reading and changing all data, and changing the members. Default: the routes are not served.
    */
   readonly operatorToken?: string | readonly string[] | undefined;
   /**
@@ -55,18 +58,21 @@ export interface EmbeddedStore extends ApplicationNode {
   /** URL for other clients, such as `http://127.0.0.1:2379`; `undefined` without the option `serve`. */
   readonly endpoint: string | undefined;
   /**
-   * Closes the client, which tells the holders of its locks to stop, and waits for them. It also waits, by default for at
-   * most 30 seconds, for other nodes that are doing the same and need a majority. Then it transfers the leadership if
-   * this node leads, completes the requests in flight, and closes the node.
+   * Closes the store in three steps:
    *
-   * @param options - Limits the waits for the holders, for other nodes and for a majority. The transfer and the closing of the
-   * files are not cut short, so the directory is free when the call resolves. A recording adds at most three seconds.
-   * @throws SynodError `TIMED_OUT` if the disk hangs for 15 seconds after that wait.
+   * 1. Closes the client, which tells the holders of its locks to stop, and waits for them.
+   * 2. Waits for the clients of other nodes that are closing too, because they still need a majority. By default, this
+   *    takes at most 30 seconds.
+   * 3. Transfers the leadership if this node leads, completes the requests in flight, and closes the node.
+   *
+   * @param options - Limits steps 1 and 2, including any wait for a majority. Step 3 is not cut short, so the directory
+   * is free when the call resolves. With `monitoring.record`, closing takes up to three seconds longer.
+   * @throws SynodError `TIMED_OUT` if the disk hangs for 15 seconds in step 3.
    */
   close(options?: CloseOptions): Promise<void>;
 }
 
-/** The part that one process takes in the node of its machine. See `embedShared` of the package `synod`. */
+/** One process's handle to the node that the processes of a machine share. See `embedShared` in `synod`. */
 export interface SharedStore extends AsyncDisposable {
   /** A client of the machine's node, whichever process runs it. */
   readonly client: Client;

@@ -10,7 +10,7 @@ import type { EmbeddedStore, EmbedOptions } from './embed-types.js';
  */
 export async function embed(options: EmbedOptions, limits?: CallOptions): Promise<EmbeddedStore> {
   return await limitTask({ what: 'embed', options }, limits, async (signal) => {
-    // Loaded here, so that `startEtcd` does not pay for the telemetry.
+    // Imported on demand, so that users of the in-memory `startEtcd` do not load the telemetry code.
     const { openEmbeddedStore } = await loadCode(
       'the embedded store',
       () => import('./host/embedded-store.js'),

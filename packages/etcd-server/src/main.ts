@@ -78,8 +78,8 @@ function runCommand(command: string, commandArguments: string[], endpoints: stri
 }
 
 /**
- * Quotes a word for cmd.exe and for the program behind it. A plain word stays as it is, because a batch file that is
- * called in quotes does not find its own directory.
+ * Quotes a word for cmd.exe and for the program that cmd.exe starts. A plain word stays as it is, because a batch file
+ * whose name is quoted cannot find its own directory.
  */
 function quoteForWindows(word: string): string {
   if (/^[\w@:./\\-]+$/.test(word)) return word;

@@ -1,4 +1,4 @@
-/** What follows from the settings of a server: its quota, its size limits and its features. */
+/** Derives a server's quota, size limits and features from its settings. */
 import { memoryLimit } from '@synod/node/internal';
 import { defaultTransportLimits, type TransportLimits } from '@synod/transport-ws';
 
@@ -16,11 +16,12 @@ interface SizeLimits {
 export const quotaBytesDefault = 2 * 2 ** 30;
 
 /**
- * Returns the quota for a store in the memory of this process. Under writes at full speed, a node needs about 300 MiB
- * plus 2.5 times the size of the store, so a small limit leaves a smaller share.
+ * Returns the store's quota: `given`, or a default that fits the memory limit of this process. Under writes at full
+ * speed, a node needs about 300 MiB plus 2.5 times the size of the store. Because of the fixed 300 MiB, the store gets
+ * a smaller share of a memory limit below 1 GiB.
  *
  * @param given - The setting `quotaBytes`. 0 stands for the default, and `Number.MAX_SAFE_INTEGER` for none.
- * @param warn - Called if a store of that size cannot fit.
+ * @param warn - Called if a store of `given` bytes cannot fit into memory.
  */
 export function fitQuota(given: number, warn: (message: string) => void): number {
   const limit = memoryLimit();
@@ -33,7 +34,7 @@ export function fitQuota(given: number, warn: (message: string) => void): number
   return given || Math.min(quotaBytesDefault, fitting);
 }
 
-/** Returns whether a version of etcd 3 has at least a minor version. */
+/** Returns whether an etcd version such as `3.5.0` is 3.`minor` or later. */
 export function isAtLeast(version: string, minor: number): boolean {
   return Number(version.split('.')[1]) >= minor;
 }
@@ -41,7 +42,7 @@ export function isAtLeast(version: string, minor: number): boolean {
 /**
  * Derives the limits of the other components from the server's request size limit.
  *
- * @param requestBytesMax - The setting of that name.
+ * @param requestBytesMax - The server's setting `requestBytesMax`.
  */
 export function sizeLimits(requestBytesMax: number): SizeLimits {
   // A gRPC message may exceed the maximum request size by this margin, as in etcd.

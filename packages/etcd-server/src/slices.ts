@@ -1,4 +1,8 @@
-/** Runs long work in the time that each turn of the event loop has for clients, so that heartbeats are not delayed. */
+/**
+ * Spreads long work over turns of the event loop, so that heartbeats are not delayed. The work is a generator (`Steps`)
+ * that yields after each short step. A slice consists of the steps that fit into the scheduler's time budget for one
+ * turn.
+ */
 import type { Steps } from '@synod/core';
 import type { Scheduler } from '@synod/node';
 import { isStepFull, nextStep } from '@synod/node/internal/tasks';
@@ -8,8 +12,9 @@ export interface SliceOptions {
   /** Abandons the work. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Set for work that builds a large result. Only a few such results are built at once, and responses have priority,
-   * because the results of reads stay in memory until they are encoded.
+   * Set for work that can build a large result: a `read` of the store, or the encoding of a `response`. Only a few
+   * large results are built at once. Encoding has priority, because the result of a read stays in memory until it is
+   * encoded.
    */
   readonly builds?: 'read' | 'response' | undefined;
 }
@@ -37,7 +42,7 @@ export class Slots {
 
 /** Number of steps after which a result counts as large. */
 const smallStepsMax = 16;
-/** The nodes of one process share a scheduler, and their memory. */
+/** The slots for building large results, by scheduler. Nodes in one process share memory, so they share the slots. */
 const buildersOf = new WeakMap<Scheduler, Slots>();
 
 /** Runs steps, starting at once if the current turn has time, and resolves with their result. */
@@ -71,7 +76,7 @@ export function startSteps(scheduler: Scheduler, steps: Steps<void>): void {
   if (nextStep(steps).done !== true) void inSlices(scheduler, steps);
 }
 
-/** Visits the items that a collection has now: the first few hundred at once, and the others in slices. */
+/** Visits a copy of `items`: the first few hundred synchronously, and the rest in slices. */
 export function visitInSlices<Item>(
   scheduler: Scheduler,
   items: Iterable<Item>,
@@ -80,7 +85,7 @@ export function visitInSlices<Item>(
   startSteps(scheduler, visitInSteps([...items], visit));
 }
 
-/** Visits items in steps. `bytes` is the work of each visit. */
+/** Visits items in steps. `bytes` is the amount of data that one visit processes; it determines when a step ends. */
 export function* visitInSteps<Item>(
   items: Iterable<Item>,
   visit: (item: Item) => void,
@@ -92,7 +97,7 @@ export function* visitInSteps<Item>(
   }
 }
 
-/** Returns short work as steps. */
+/** Wraps a short function as `Steps` with a single step. */
 // biome-ignore lint/correctness/useYield: a single step has no pause
 export function* oneStep<Value>(work: () => Value): Steps<Value> {
   return work();

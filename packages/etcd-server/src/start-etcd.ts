@@ -35,7 +35,7 @@ export interface StartEtcdOptions extends SettingOptions<StoreSettings> {
 
 /** A running cluster. */
 export interface Etcd {
-  /** The client that `embed` and `connect` offer too. It calls the nodes directly, and moves on when one is stopped. */
+  /** A client of this cluster. It calls a node in-process, and switches to another node if that node stops. */
   readonly client: Client;
   /** Client URL of the first node, such as `http://127.0.0.1:40123`, for gRPC and JSON. */
   readonly endpoint: string;
@@ -49,16 +49,20 @@ export interface Etcd {
    */
   leader(limits?: CallOptions): Promise<EtcdNode>;
   /**
-   * Starts one more node, and resolves when it serves clients. If a client has added a member with `MemberAdd` that has
-   * not started yet, the node becomes that member. Otherwise it is added as a voter. To remove, update or promote a
+   * Starts one more node, and resolves when it serves clients. If a member was added with `MemberAdd` and has not
+   * started yet, the node becomes that member. Otherwise the node is added as a voter. To remove, update or promote a
    * member, use the client's API.
    *
-   * @param name - As in etcd, a member gets its name when it starts, because `MemberAdd` has none. Default: `n` and a number.
+   * @param name - The member's name. As in etcd, it is set when the member starts, not by `MemberAdd`. Default: `n` and
+   * a number.
    * @param limits - Time limit and signal. An addition that has begun continues after `TIMED_OUT` or `ABORTED`.
    * @throws RpcError when the cluster refuses the addition, for example because a voter is stopped.
    */
   addNode(name?: string, limits?: CallOptions): Promise<EtcdNode>;
-  /** Tells the work of `client` to stop, and waits for it for about half a second. Then stops all nodes, and discards the data. */
+  /**
+   * Closes `client`, which gives its background work (such as scheduled jobs) about half a second to stop. Then stops
+   * all nodes, and discards the data.
+   */
   close(): Promise<void>;
   /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
@@ -85,7 +89,7 @@ const leaderTimeoutMs = 10_000;
  * timers of Vitest or Jest, the nodes keep the real time, and `client` follows the fake one.
  *
  * @param options - Number of nodes, port and settings.
- * @param limits - Time limit and signal of the start, which then rejects with `TIMED_OUT` or `ABORTED`. Default: none.
+ * @param limits - Time limit and signal, which make the start reject with `TIMED_OUT` or `ABORTED`. Default: none.
  * @throws InvalidArgumentError when an option is wrong, and a SynodError with the code `LISTEN_FAILED` when `port` is in use.
  * @example
  * ```ts
@@ -151,7 +155,7 @@ class Cluster implements Etcd {
       peerURLs: [peerUrlOf(at)],
     }));
     this.nodes = this.founders.map(({ id }, at) => this.#createNode(id, at));
-    // Looked up for each call, so that the client reaches added nodes and leaves stopped, removed and cut-off ones.
+    // The node is chosen per call, so that the client can use added nodes and avoids stopped, removed or isolated ones.
     const serving = () =>
       this.#members.find(({ running }) => running?.node.leader !== undefined && !running.node.isBehind)
         ?.running;
@@ -214,7 +218,8 @@ class Cluster implements Etcd {
 
   async close(): Promise<void> {
     this.isClosed = true;
-    // With so short a limit, runs are told to stop at once. A test may end while one waits for a fake timer.
+    // This short time limit makes the client abort running jobs at once instead of waiting for them. A job may never
+    // finish if it still waits for a fake timer when the test ends.
     await this.client.close({ timeoutMs: 500 });
     await Promise.all(this.nodes.map((node) => node.close()));
   }
@@ -270,7 +275,7 @@ class Node implements EtcdNode {
     return this.#lastChange;
   }
 
-  /** Resolves when the other members know this one's name and URL, and it has the role with which it was added. */
+  /** Publishes this member's name and URL. If it was added as a voter, also waits for its promotion from learner. */
   async publish(): Promise<void> {
     await this.running?.server.publish(this.name, [this.endpoint]);
   }

@@ -1,4 +1,7 @@
-/** Entry point: checks a history against a model. */
+/**
+ * Entry point: checks a history against a model. The history is split into independent partitions, such as one per key,
+ * and each partition has its own search for a valid order.
+ */
 
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, invariant, parseArray, parseFunctions, parseKnown } from '@synod/core/toolkit';
@@ -41,7 +44,7 @@ interface Partition<Input = unknown, Output = unknown> {
   readonly operations: Operation<Input, Output>[];
   /** Number of operations tried for this partition. */
   steps: number;
-  /** Present from the first turn until the search has ended. */
+  /** Present while the partition's search is in progress. */
   search?: PartitionSearch | undefined;
   /** Present after the search has ended. */
   report?: PartitionReport<Input, Output>;
@@ -190,10 +193,12 @@ class PartitionScheduler<Input, Output> {
   }
 
   /**
-   * Records that a partition has no linearization, and finds the first operation that cannot be explained. Look-ahead
-   * prunes paths before they reach this operation, so a search that used look-ahead does not identify it. In that case
-   * the search is repeated on prefixes of the history that grow by one answer at a time. These repetitions are limited
-   * to about as many steps as the first search took.
+   * Records that a partition has no linearization, and finds the first operation whose answer no order can explain.
+   *
+   * A search that used look-ahead (`Model.mayFitLater`) may have abandoned paths before they reached that operation, so
+   * the operation is not known yet. In that case the search is repeated. Each repetition must explain one more answer
+   * than the previous one, until a repetition fails. Together, the repetitions may take as many steps as the first
+   * search plus `narrowingStepsMin`.
    */
   #fail(partition: Partition<Input, Output>, search: PartitionSearch): void {
     let best = search;

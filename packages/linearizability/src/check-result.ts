@@ -15,7 +15,7 @@ export type Verdict = 'linearizable' | 'not linearizable' | 'unknown';
 export type Limit = 'steps' | 'time' | 'memory';
 
 /**
- * Result for one partition.
+ * Result for one partition: an independent part of the history, such as the operations on one key.
  *
  * @typeParam Input - Arguments of an operation.
  * @typeParam Output - Answer of an operation.
@@ -50,8 +50,8 @@ export interface Failure<Input, Output> {
   /** Partition that has no linearization. */
   readonly partition: PartitionReport<Input, Output>;
   /**
-   * First operation, in the order of answers, whose answer cannot be explained together with all earlier answers. The
-   * answers of concurrent operations are taken into account, even if they arrived later.
+   * The operation with the earliest answer that no order can explain together with all answers before it. Answers that
+   * arrived later are taken into account too, if their operations were concurrent.
    */
   readonly operation: Operation<Input, Output>;
   /**

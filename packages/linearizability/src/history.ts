@@ -66,8 +66,8 @@ interface Call<Input, Output> {
  * - None of these methods is called: the same as `info`.
  *
  * A refusal that reveals something about the state, such as a compare-and-set that found another value, is an answer:
- * record it with `ok`. Record an error whose `effect` is `'none'` with `fail`, and one whose `effect` is `'unknown'`
- * with `info`.
+ * record it with `ok`. For a `SynodError`, use `fail` if its `effect` is `'none'`, and `info` if its `effect` is
+ * `'unknown'`.
  *
  * @typeParam Input - Arguments of an operation.
  * @typeParam Output - Answer of an operation.

@@ -1,6 +1,6 @@
 /**
  * Sequential specification (Herlihy and Wing 1990, section 2.2): the behaviour of a correct object that executes one
- * operation at a time.
+ * operation at a time. An object can consist of independent partitions, such as keys, each with its own state.
  */
 
 /** Key of a state, from {@link Model.stateKey}: a value that `Map` compares by content. */
@@ -89,11 +89,11 @@ export interface Model<State, Input, Output> {
   behaviour?(input: Input, output: Output | undefined): Behaviour;
 
   /**
-   * Returns whether an answer that does not fit the current state may fit after other operations. With this function a
-   * search can backtrack long before it reaches the answer. It is always safe to return `true`, or to omit this
-   * function.
+   * Returns whether an answer fits `state`, or could fit after some of the operations in `before`. A result of `false`
+   * lets the search abandon a wrong order early. It is always safe to return `true`, or to omit this function.
    *
-   * @param input - Arguments of an operation that does not fit every state.
+   * @param input - Arguments of the operation that gave the answer. This function is not called for operations whose
+   * `behaviour` is `'overwrites'` or `'changes'`.
    * @param before - Arguments of all operations that may take effect before this operation. They may do so in any
    * order, repeatedly, or not at all.
    */
@@ -121,5 +121,5 @@ export interface Model<State, Input, Output> {
   describeState?(state: State): string;
 }
 
-/** A model as the search sees it. The search only passes states, inputs and outputs on. */
+/** A model of any types. The search only compares states, inputs and outputs, and passes them to the model. */
 export type AnyModel = Model<unknown, unknown, unknown>;

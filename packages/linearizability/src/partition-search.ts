@@ -3,10 +3,18 @@
  * verifying concurrent objects", 1993, section 4), with Lowe's cache of visited configurations (2017, section 4). The
  * search can be suspended and resumed, so that the searches of several partitions can be interleaved.
  *
+ * Terms:
+ * - Configuration: the set of operations that have taken effect, with the resulting state.
+ * - Path: the steps that lead to a configuration. A step is "chosen" if it is one of several alternatives.
+ * - Kind: operations with equal input and output have the same kind.
+ * - A closed operation has a known answer, and an open one does not. Open operations of one kind form a group.
+ * - Frontier: the position of the earliest answer that is not "explained", because its operation is not on the path.
+ * - Moment: a position in the time-ordered sequence of all calls and answers.
+ * - Overwriting operation: one that is legal in every state and replaces that state entirely, such as a write.
+ *
  * Five rules exclude orders that cannot matter:
  * 1. A read-only operation takes effect as soon as its answer matches the state.
- * 2. Of two operations of the same kind (equal input and output), the one that was called and answered no later than
- *    the other goes first.
+ * 2. Of two operations of the same kind, the one that was called and answered no later than the other goes first.
  * 3. If a change is overwritten without having been observed, it can be placed anywhere before the overwrite. So the
  *    search postpones such a change until its answer is the earliest one left to explain. Then the change is placed
  *    directly before the last overwriting operation, or before the next one.
@@ -14,12 +22,12 @@
  *    it is overwritten.
  * 5. An operation with unknown outcome takes effect only if doing so makes a difference to the next operations.
  *
- * These rules lose no linearization. Proof: among the visited configurations that can be completed, take one
- * whose completion needs the fewest chosen steps; break ties by the fewest other steps. Suppose that a rule
- * forbids the next step. Then the change of order that justifies the rule (swapping two operations of one
- * kind, placing an unobserved change before an overwriting operation, omitting an operation that makes no
- * difference) gives a completion with fewer steps, from this configuration or from one on its path. The same
- * holds for a configuration that was visited in place of a pruned one. So the search reaches the end.
+ * These rules lose no linearization. Proof by contradiction: among the visited configurations that can be completed to
+ * a linearization, take one with the fewest chosen steps left; break ties by the fewest other steps. Suppose that
+ * a rule forbids its next step. Each rule is justified by a reordering: swapping two operations of one kind, placing an
+ * unobserved change before an overwriting operation, or omitting an operation that makes no difference. That reordering
+ * gives a shorter completion, from this configuration or from one on its path. This contradicts our choice. If the
+ * cache prunes a configuration, the same argument applies to the visited configuration that replaces it.
  */
 import {
   anyState,
@@ -45,7 +53,7 @@ export interface SearchOptions {
    * Default: all completed operations.
    */
   readonly goal?: number | undefined;
-  /** Number of times that the search backtracks before it starts to look ahead, which is expensive. */
+  /** Number of backtracks after which the search starts to look ahead for dead ends, which is expensive. */
   readonly backtracksBeforeLookAhead?: number | undefined;
 }
 
@@ -67,7 +75,7 @@ export class PartitionSearch {
   end: SearchEnd | undefined;
   /**
    * Whether paths were abandoned by look-ahead. If so, an abandoned path might have explained more answers than the
-   * longest path.
+   * longest path that the search has found.
    */
   hasLookedAhead = false;
   readonly #configuration: Configuration;
@@ -268,8 +276,8 @@ export class PartitionSearch {
   }
 
   /**
-   * Returns whether an open operation changes the state or lets the search place more operations before an overwriting
-   * operation.
+   * Returns whether an open operation makes a difference (rule 5). Either it changes the state, or it is an overwrite
+   * that comes later than the last one, so that more unobserved changes can be placed before it (rule 3).
    */
   #makesDifference(kind: number): boolean {
     const configuration = this.#configuration;
@@ -328,9 +336,8 @@ const leastAnswers = 16;
 
 /**
  * Returns whether a configuration can be abandoned, because no continuation linearizes the first `goal` completed
- * operations. Only the next few operations are examined. Look-ahead prunes the search. After a wrong step, the search
- * often runs for a long time before it reaches an answer that contradicts the state. If the model can tell in advance
- * that an answer has become impossible, the search backtracks immediately.
+ * operations. Asks the model whether any of the next few answers has become impossible. Without this look-ahead, the
+ * search often runs for a long time after a wrong step, before it reaches an answer that contradicts the state.
  *
  * @param goal - Number of operations to linearize, in the order of their responses.
  */
@@ -424,8 +431,10 @@ function openInputs(configuration: Configuration, moment: number): unknown[] {
 
 /**
  * Longest path that a search has found. Paths are compared by their frontier, then by their number of closed
- * operations; in a tie, the earlier path is kept. Successive paths share a prefix. So only the part that changed since
- * the last copy is copied, and only when the search backtracks. The total cost is proportional to the number of steps.
+ * operations; in a tie, the earlier path is kept.
+ *
+ * This class copies a new longest path just before the search backtracks from it. It copies only the part that differs
+ * from the previous copy, so the total cost is proportional to the number of steps.
  */
 class LongestPath {
   readonly #path: Int32Array;

@@ -11,10 +11,13 @@ export const none = -1;
 
 const openEnd = Number.POSITIVE_INFINITY;
 
-/** Numbered operations. All arrays are indexed by that number, unless stated otherwise. */
+/**
+ * Numbered operations; the arrays are indexed by that number, unless stated otherwise. Operations with equal input and
+ * output have the same `kind`. An operation is closed if its answer is known, and open if not.
+ */
 interface Operations {
   readonly count: number;
-  /** Index in the given list of operations. */
+  /** Index of the operation in the list that was passed to `realTimeOrder`. */
   readonly source: Int32Array;
   readonly kind: Int32Array;
   /** Moment of the call. A moment is a position in the time-ordered sequence of all calls and answers. */
@@ -140,8 +143,8 @@ function groupByKind(calls: readonly number[], kinds: Int32Array) {
 }
 
 /**
- * Returns the predecessor of each operation, or {@link none}. Operations and predecessors are positions in the given
- * list.
+ * Returns the `predecessor` of each operation, or {@link none}. Both the indexes and the values of the result are
+ * positions in the list that was passed to `realTimeOrder`.
  */
 function predecessorsOf(calls: readonly number[], kinds: Int32Array, returned: Float64Array): Int32Array {
   const predecessors = new Int32Array(kinds.length).fill(none);

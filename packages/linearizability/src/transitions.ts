@@ -1,6 +1,7 @@
 /**
- * A model as a transition table: states and kinds of operations are numbered, and the model is called once for each
- * combination of state and kind. Numbers are assigned by exact comparison of keys, so equal numbers mean equal states.
+ * A model as a transition table. Operations with equal input and output are of the same kind. States and kinds are
+ * numbered, and the model is called once for each combination of state and kind. Numbers are assigned by exact
+ * comparison of keys, so equal numbers mean equal states.
  */
 import { InvalidArgumentError } from '@synod/core';
 import { describeContent, invariant } from '@synod/core/toolkit';
@@ -23,7 +24,7 @@ export class Transitions {
   readonly #model: AnyModel;
   readonly #examples: AnyOperation[] = [];
   readonly #behaviours: Behaviour[] = [];
-  /** The state that each kind of overwriting operation produces. Kept to check that this state never varies. */
+  /** For each kind that overwrites the whole state, the state that it produces. Kept to check that it never varies. */
   readonly #left = new Map<number, number>();
   readonly #kinds = new Map<string, number>();
   readonly #states: unknown[] = [];
@@ -73,12 +74,12 @@ export class Transitions {
     return this.#example(kind).input;
   }
 
-  /** Whether the model supports look-ahead. */
+  /** Whether the model can tell in advance that an answer has become impossible. */
   get canLookAhead(): boolean {
     return this.#model.mayFitLater !== undefined;
   }
 
-  /** Returns whether an operation that does not fit now may fit after others, whose inputs are in `before`. */
+  /** Returns whether an operation may be legal in `state`, or after some of the inputs in `before` are applied. */
   mayFitLater(state: number, kind: number, before: readonly unknown[]): boolean {
     const { input, output } = this.#example(kind);
     if (output === undefined) return true;
@@ -183,9 +184,8 @@ function primitive(state: unknown): StateKey {
 const depthMax = 16;
 
 /**
- * Returns a string that is the same for two values only if they are structurally equal. Operations are of the same kind
- * when their inputs and outputs are equal, so that a model cannot distinguish them. The search then calls the model
- * only once for all of them, and tries them in one order instead of every order.
+ * Returns a string that is the same for two values only if they are structurally equal. `kindOf` uses it to recognize
+ * operations with equal input and output.
  *
  * @returns `undefined` when equality cannot be determined: for functions, class instances and very deep values.
  */

@@ -1,10 +1,18 @@
 /**
- * Cache of visited configurations. A configuration consists of the frontier, the concurrent operations that have taken
- * effect, the state, the operations with unknown outcome that have taken effect, and the moment of the last overwrite
- * (the cache in Lowe, "Testing for linearizability", 2017, section 4, stores only the first three parts). A new
- * configuration is pruned if a visited one dominates it. That means that the first three parts are equal, the visited
- * configuration has used a subset of the new one's operations with unknown outcome, and its last overwrite is no
- * earlier. Every continuation of the new configuration is then also possible from the visited one.
+ * Cache of the configurations that the search for a linearization has visited. A configuration has five parts:
+ * 1. the frontier: the position of the earliest answer whose operation has not taken effect
+ * 2. the closed (answered) operations beyond the frontier that have taken effect
+ * 3. the state of the model
+ * 4. the open operations (those with unknown outcome) that have taken effect, and whether the last change is unobserved
+ * 5. the moment of the last overwrite (an operation that replaces the whole state, such as a write)
+ *
+ * Lowe's cache ("Testing for linearizability", 2017, section 4) stores only parts 1 to 3. Here they form an "entry",
+ * and parts 4 and 5 form a "use" of that entry. A new configuration is pruned if a visited one is at least as good,
+ * meaning that it allows every continuation of the new one. This is the case if the visited configuration:
+ * - has the same entry,
+ * - has used up no open operation that the new one still has available,
+ * - ends with an unobserved change only if the new one does, and
+ * - had its last overwrite at the same moment or later.
  *
  * All data is in typed arrays with open addressing and is compared word by word. A `Set` of strings would exceed its
  * maximum size on histories that fit here easily, and comparing only hashes would sometimes prune wrongly.
@@ -23,9 +31,9 @@ const headWords = 3;
 export interface Visit {
   readonly frontier: number;
   readonly state: number;
-  /** Closed operations that have taken effect, among those that are concurrent at the frontier. */
+  /** Bitset of the closed operations beyond the frontier that have taken effect (part 2). */
   readonly closedBits: Int32Array;
-  /** Operations that were called before this moment can be placed directly before the last overwriting operation. */
+  /** Moment of the last overwrite (part 5). An unconditional change called earlier can be placed just before it. */
   readonly overwrittenAt: number;
   /** Open operations that have taken effect. */
   readonly openBits: Int32Array;

@@ -17,8 +17,8 @@ interface Operator {
 const options = { timeoutMs: 3000 };
 
 /**
- * Adds a node, or removes, replaces or moves the given one, also while other nodes are being changed. Resolves when
- * the change is complete, which may be only after the faults have ended.
+ * Makes one random change: adds a node, removes or replaces `node`, or moves `node` to a new address. Changes of other
+ * nodes may run concurrently. Resolves when the change is complete, which may be only after the faults have ended.
  */
 export async function changeMembers(
   cluster: RuntimeCluster,
@@ -27,7 +27,7 @@ export async function changeMembers(
 ): Promise<void> {
   const { world, members, learners, nodes, addresses, changing } = cluster;
   if (changing.has(node) || nodes.some(({ isMisconfigured }) => isMisconfigured)) return;
-  // The change could make the damaged nodes a majority.
+  // Skip the change while a disk is damaged, because the damaged nodes could be a majority of the new voters.
   if (cluster.damaged.size > 0) return;
   const others = nodes.filter((each) => !changing.has(each));
   const outside = others.filter((each) => !members.includes(each));
@@ -44,7 +44,8 @@ export async function changeMembers(
   world.log(node.id, () => `OPERATOR ${change}`);
   cluster.haveMembersChanged = true;
   const added = change === 'add' || change === 'replace' ? pick(random, outside) : undefined;
-  // A change for which a member is stopped excludes all others, because together they could leave no quorum.
+  // An exclusive change reserves all nodes, so that no other change runs at the same time. Only an exclusive change may
+  // keep a member down, because doing so during another change could leave no quorum.
   const isExclusive = change === 'move' || (!cluster.isChanging && random.chance(0.5));
   const own = isExclusive
     ? nodes
@@ -59,7 +60,8 @@ export async function changeMembers(
     learners.delete(added);
     await request(operator, (service) => service.promote(added.id, options));
   }
-  // Nodes that have missed the change must find a leader whose address they do not know.
+  // Sometimes make the added or changed node the leader. This tests that nodes that have missed the change can find a
+  // leader whose address they do not know.
   const newest = added ?? node;
   if (random.chance(0.5))
     await newest.call((open) => open.node.members.transferLeadership(newest.id, options)).catch(codeOf);
@@ -67,7 +69,10 @@ export async function changeMembers(
   for (const each of own) changing.delete(each);
 }
 
-/** Makes a node a learner. A new node joins by itself if it has an address. A removed one returns with its old disk. */
+/**
+ * Adds a node as a learner. If the node has never run and the cluster uses addresses, it asks to join by itself.
+ * Otherwise the operator calls `add`. A node that was removed earlier returns with its old disk.
+ */
 async function add(operator: Operator, node: RuntimeNode): Promise<void> {
   const { cluster } = operator;
   const address = cluster.addresses && node.address;
@@ -80,14 +85,17 @@ async function add(operator: Operator, node: RuntimeNode): Promise<void> {
   if (!node.joins) await request(operator, (service) => service.add(node.id, address, options));
 }
 
-/** Removes a member, which may be down meanwhile, or replaces it by a learner. Half of the removed nodes keep running. */
+/**
+ * Removes a member, or replaces it with the learner `successor`. Sometimes the member is down during the change.
+ * Afterwards, it is left running in half of the cases.
+ */
 async function remove(
   operator: Operator,
   node: RuntimeNode,
   successor: RuntimeNode | undefined,
 ): Promise<void> {
   const { cluster, random, own } = operator;
-  // A node that joins would add itself again.
+  // Clear `joins`, or the removed node would add itself again at its next start.
   node.joins = false;
   const { members, learners } = cluster;
   const isDispensable =
@@ -110,7 +118,7 @@ async function remove(
 }
 
 async function move({ cluster, random }: Operator, node: RuntimeNode): Promise<void> {
-  // A node that has never run with the others has nothing to move.
+  // Let the node catch up at its old address first, so that the move affects an established member.
   while (node.running?.hasCaughtUp !== true || node.isMisconfigured) await cluster.world.pause(20);
   await node.close();
   node.crash();
@@ -157,7 +165,7 @@ async function request(
   await Promise.all([repeat(0), random.chance(0.3) && repeat(random.integer(0, 20))]);
 }
 
-/** Checks that each of some nodes is among the voters if, and only if, the operators have asked for that. */
+/** Checks that each node in `nodes` is in `voters` if, and only if, the operators have made it a voter. */
 function checkVoters(
   { world, members, learners }: RuntimeCluster,
   nodes: readonly RuntimeNode[],
@@ -174,7 +182,7 @@ function checkVoters(
     );
 }
 
-/** Returns the code of a SynodError, and throws any other error. A cluster may refuse any request of an operator. */
+/** Returns the code of a SynodError, which is an expected way for a request to fail. Rethrows any other error. */
 export function codeOf(error: unknown): string {
   if (isSynodError(error)) return error.code;
   throw error;

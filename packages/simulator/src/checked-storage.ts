@@ -24,7 +24,7 @@ export function checkingOrder(storage: NodeStorage, report: (message: string) =>
         if (number < confirmed) report(`save ${confirmed} was confirmed before save ${number}`);
         confirmed = number;
       };
-      // The runtime handles a rejection.
+      // Ignore a rejection here, because the caller gets `saved` and handles it.
       saved.then(check, () => undefined);
       return saved;
     },

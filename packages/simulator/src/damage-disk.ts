@@ -12,7 +12,7 @@ const logEndPath = 'log-end';
 /** Time between two checks whether a node has repaired its disk, in milliseconds. */
 const checkMs = 50;
 
-/** Counts a node as damaged from now on, if the cluster must survive that. Returns whether it does. */
+/** Adds a node to `cluster.damaged` if the cluster should tolerate damage to it now. Returns whether it was added. */
 export function reserveDamage(cluster: RuntimeCluster, node: RuntimeNode): boolean {
   const { members, learners, damaged, nodes } = cluster;
   const status = node.state === 'up' ? node.running?.status() : undefined;
@@ -21,7 +21,9 @@ export function reserveDamage(cluster: RuntimeCluster, node: RuntimeNode): boole
   if (nodes.some(({ isMisconfigured }) => isMisconfigured) || !members.includes(node)) return false;
   const voters = members.filter((member) => !learners.has(member));
   const intact = voters.filter((voter) => voter !== node && !damaged.has(voter));
-  // The node's storage must know that it has enough peers. A storage of the user has other files.
+  // A voter repairs damage only if it has saved the fact that there are at least three voters; `isKnown` checks this.
+  // The disk must also hold Synod's write-ahead log, recognized by its file `log-end`, because this code does not know
+  // the files of a custom storage.
   const isKnown =
     status.isReady && status.savesInFlight === 0 && votersOf(status.engine.membership).length >= 3;
   if (intact.length < majority(voters.length) || !isKnown || !node.machine.drive.files().includes(logEndPath))
@@ -46,7 +48,7 @@ export function loseData(cluster: RuntimeCluster, node: RuntimeNode, random: Ran
   else drive.damage(path, how === 'zeroed' ? bytes.fill(0, offset) : bytes.subarray(0, offset));
 }
 
-/** Flips a bit while the node runs. Resolves when the node has replaced a snapshot, or was restarted on a log. */
+/** Flips a bit on a running node's disk. If it is in a snapshot, waits for the repair; otherwise restarts the node. */
 export async function rot(
   cluster: RuntimeCluster,
   node: RuntimeNode,
@@ -66,9 +68,9 @@ export async function rot(
   await node.start();
 }
 
-/** Resolves when a node runs and knows of no damage. From then on, other nodes may be damaged. */
+/** Waits until a node is up and repaired, then removes it from `cluster.damaged` so that another can be damaged. */
 export async function releaseDamage(cluster: RuntimeCluster, node: RuntimeNode): Promise<void> {
-  // The mark on the disk is removed after the one in memory.
+  // The repair is complete only when the node has deleted the file `damaged.mark`. Its state in memory changes earlier.
   const isDamaged = () => node.state !== 'up' || node.machine.drive.files().includes('damaged.mark');
   await awaitRepair(cluster, `${node.id} has not repaired its log`, isDamaged);
   cluster.damaged.delete(node);
@@ -83,7 +85,10 @@ async function awaitRepair(
   await cluster.world.until('damage repaired', () => isDamaged() && problem);
 }
 
-/** Chooses a snapshot or a segment, most often the last. As on a real disk, `log-end` has been synced by now. */
+/**
+ * Chooses a snapshot or log segment to damage, preferring the last file. First makes `log-end` (the file that records
+ * the length of the log) durable, because a real system would have flushed it by now.
+ */
 function drawFile(drive: SimulatedDrive, random: Random): string {
   drive.damage(logEndPath, drive.bytesOf(logEndPath));
   const files = drive.files().filter((path) => /\.(log|snapshot)$/.test(path));

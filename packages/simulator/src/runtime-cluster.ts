@@ -35,7 +35,7 @@ export class RuntimeCluster implements Surroundings {
   members: readonly RuntimeNode[];
   /** The members that have no vote. */
   readonly learners = new Set<RuntimeNode>();
-  /** The nodes that changes in progress concern. Changes overlap only if they concern different nodes. */
+  /** The nodes reserved by membership changes in progress. Concurrent changes must involve different nodes. */
   readonly changing = new Set<RuntimeNode>();
   /** The nodes whose disks have damage that they have not repaired yet. */
   readonly damaged = new Set<RuntimeNode>();
@@ -60,7 +60,7 @@ export class RuntimeCluster implements Surroundings {
     this.members = this.founders;
   }
 
-  /** Whether a change of the nodes' members is in progress. */
+  /** Whether a membership change is in progress. */
   get isChanging(): boolean {
     return this.changing.size > 0;
   }
@@ -78,7 +78,7 @@ export class RuntimeCluster implements Surroundings {
     return this.#haveFaultsEnded;
   }
 
-  /** Ends all faults: every {@link RuntimeCluster.pause} resolves immediately. */
+  /** Ends all faults: they wait in {@link RuntimeCluster.pause}, which from now on resolves immediately. */
   endFaults(): void {
     this.#haveFaultsEnded = true;
     for (const end of this.#faults) end();

@@ -23,7 +23,7 @@ import type { SimulatedAddresses } from './simulated-addresses.js';
 import type { SimulatedNetwork } from './simulated-network.js';
 import { describeError, type World } from './world.js';
 
-/** What a node uses of its cluster. */
+/** The parts of the simulated cluster that a `RuntimeNode` uses. */
 export interface Surroundings {
   readonly subject: RuntimeSubject;
   readonly workload: RuntimeWorkload;
@@ -33,7 +33,7 @@ export interface Surroundings {
   readonly haveMembersChanged: boolean;
   readonly options: ClusterOptions;
   readonly network: SimulatedNetwork;
-  /** Absent if nodes reach each other by their ids, as in memory. */
+  /** Absent if nodes connect by node id, as with the in-memory transport. */
   readonly addresses: SimulatedAddresses | undefined;
   /** The nodes through which a node can join. */
   readonly contacts: readonly RuntimeNode[];
@@ -60,7 +60,7 @@ export interface OpenNode {
 export interface WrongStart {
   /** Founding members. */
   readonly founders?: readonly NodeId[];
-  /** Whether the node runs the subject's `otherEngine`. */
+  /** Whether the node runs the wrong consensus engine, `subject.otherEngine`. */
   readonly hasOtherEngine?: boolean;
 }
 
@@ -75,16 +75,16 @@ const drainMs = 1000;
 export class RuntimeNode {
   readonly id: NodeId;
   readonly machine: Machine;
-  /** The replica while the node is up or closing. */
+  /** The node together with its state machine and call count, while the node is up or closing. */
   open: OpenNode | undefined;
   state: 'down' | 'starting' | 'up' | 'closing' = 'down';
   /** The node while it is up or closing. */
   running: InternalNode<unknown> | undefined;
   /** Address on which the node listens from its next start. */
   address: string;
-  /** The option `wantedVoters` of its next start, in a simulation of deploys. An empty list stands for none. */
+  /** The list of voters to configure at the next start; empty for no list. Set only in a simulation of deploys. */
   peers: readonly NodeId[] | undefined;
-  /** Whether the node is started with the address of a member, because it is new or has moved. */
+  /** Whether the node asks an existing member to let it join when it starts, because it is new or has a new address. */
   joins = false;
   /** Whether the node must stay down, because it has not been added yet, or was removed and switched off. */
   isOff: boolean;
@@ -116,7 +116,7 @@ export class RuntimeNode {
     this.#ownDisk = this.machine.disk;
   }
 
-  /** The address under which lists of peers name the node. */
+  /** The node's initial address, which is the one that other nodes are configured with. */
   get firstAddress(): string {
     return firstAddress(this.id);
   }
@@ -228,7 +228,7 @@ export class RuntimeNode {
     });
   }
 
-  /** Waits for work of the current process, or for the end of that process, after which the work's outcome is void. */
+  /** Waits until `work` settles or the current process ends. A rejection after the process has ended is ignored. */
   #unlessEnded(work: Promise<unknown>): Promise<unknown> {
     const { process } = this.machine;
     const outcome = work.catch((error: unknown) => {
@@ -263,7 +263,7 @@ export class RuntimeNode {
     this.#timing = timing;
     const platform = await this.#openPlatform(random);
     const others = contacts.filter((member) => member !== this);
-    // The operator names a member that works, if there is one.
+    // For `join`, prefer a member that is up, as an operator would.
     const working = others.filter(({ state }) => state === 'up');
     const asked = working.length > 0 ? working : others;
     const { limits, snapshotEntries, snapshotBytes } = drawReplicaOptions(random, options);
@@ -282,7 +282,7 @@ export class RuntimeNode {
       ...(addresses && {
         addresses: { [id]: { peer: this.address } },
         join: this.joins && asked.length > 0 ? pick(random, asked).address : undefined,
-        // Later starts must do with what the node has saved.
+        // Once the node has saved its members, omit `initialMembers`, to test that the saved ones are enough.
         initialMembers: founders.includes(id) && !machine.disk.members ? first : undefined,
       }),
       ...(this.peers && this.#optionsFor(this.peers)),
@@ -309,7 +309,7 @@ export class RuntimeNode {
     this.#service = this.isAlone ? undefined : workload.serve?.(node, own);
   }
 
-  /** Returns what replaces the founders and the addresses, as an application derives it from its `peers`. */
+  /** Returns the node options that an application derives from `peers`. They override the founders and addresses. */
   #optionsFor(peers: readonly NodeId[]) {
     const listed = Object.fromEntries(peers.map((id) => [id, { peer: firstAddress(id) }]));
     return {
@@ -330,7 +330,7 @@ export class RuntimeNode {
       settings: random.fork('storage'),
       reach: (situation) => {
         world.reach(situation);
-        // The repair would otherwise hide the bugs of a storage.
+        // Fail on damage that was not injected, because the automatic repair would hide the storage bug behind it.
         if (situation === 'log damageFound' && !this.#cluster.damaged.has(this))
           world.fail('nodes start', `${id} finds damage that was not injected`);
       },
@@ -356,7 +356,10 @@ export class RuntimeNode {
     };
   }
 
-  /** Creates the checked state machine. `opened` registers the node, and returns the workload's machine. */
+  /**
+   * Creates the workload's state machine and wraps it in checks. Call the returned function `opened` once the node is
+   * open: it sets `this.open` and returns the unwrapped machine.
+   */
   #createMachine() {
     const { workload, commands, throwing, world } = this.#cluster;
     const machine = workload.createMachine();
@@ -364,7 +367,7 @@ export class RuntimeNode {
     let own: InternalNode<unknown> | undefined;
     const stateMachine = new WatchedStateMachine(workload.inspect?.(machine, this.id) ?? machine, {
       node: this.id,
-      // As the only member of its own cluster, the node applies different commands from those of the main cluster.
+      // A node that runs alone has its own log, so do not compare its commands with those of the other nodes.
       commands: this.isAlone ? new AppliedCommands() : commands,
       isClosed: () => (this.state !== 'up' || this.open?.node !== own) && own?.state === 'closed',
       throwsAt: (index) => !fixed.has(index) && throwing.throwsAt(index, this.id),
@@ -388,11 +391,11 @@ export class RuntimeNode {
     const rule = this.state === 'starting' ? 'nodes start' : 'hosts keep running';
     const code = isSynodError(error) ? error.code : undefined;
     world.log(this.id, () => `stops: ${String(error)}`);
-    // A running node stops if it reads a rotten log, or restores a rotten snapshot. Its next start repairs that.
+    // A running node may stop when it reads injected damage in its log or snapshot. Its next start repairs the damage.
     const isRotten = this.state !== 'starting' && this.#cluster.damaged.has(this) && isCorruption(error);
     const isExplained = this.#handleThrow(error) || this.machine.disk.mayFail || isRotten;
     this.crash();
-    // Only these errors tell the operator which option is wrong.
+    // A misconfigured node should stop with one of these two codes, because they tell the operator what is wrong.
     if (this.isMisconfigured && code === 'IDENTITY_MISMATCH') return world.reach('wrong options refused');
     if (this.isMisconfigured && code === 'INCARNATION_LOST') return world.reach('empty disk refused');
     if (code === 'STATE_MACHINE_FAILED') world.fail('state machine contract', String(error));
@@ -428,7 +431,8 @@ export class RuntimeNode {
     if (event.type === 'membershipChanged')
       this.#announced = { membership: event.membership, membershipIndex: event.index };
     if (event.type === 'commitAdvanced' && haveMembersChanged) {
-      // A node that announces a new address can lead and commit before `openInternalNode` has returned.
+      // While `open` is unset, use the membership from the last event: a node that has changed its address can lead and
+      // commit before `openInternalNode` has returned.
       const announced = this.#announced;
       const status = open?.node.status().engine ?? (announced && { commitIndex: event.to, ...announced });
       if (status !== undefined) this.#cluster.noticeCommit(status);

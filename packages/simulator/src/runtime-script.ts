@@ -1,4 +1,7 @@
-/** The script of a simulated run of the runtime: drawn from a seed, printed as JSON, replayed and reduced. */
+/**
+ * A script lists the faults of one simulated run of the node runtime. It is drawn at random from a seed. It can be
+ * printed as JSON, replayed, and reduced to the faults that cause a failure.
+ */
 
 import { InvalidArgumentError, Random } from '@synod/core';
 import { parseKnown, parseString } from '@synod/core/toolkit';
@@ -49,13 +52,16 @@ export const runtimeFaultKinds = [
   'timing',
   /** A node falls behind. While it then receives a snapshot, the sender is killed or the connection breaks. */
   'brokenSnapshot',
-  /** A node is killed, and its log or snapshot loses synced data. Often only it and the leader had the latest entries. */
+  /**
+   * A node is killed, and its log or snapshot loses synced data. In half of the cases, the other voters that have the
+   * latest entries also go down for a while.
+   */
   'lostData',
   /** A bit flips in the log or the snapshot of a running node. */
   'rot',
 ] as const;
 
-/** Faults that start nodes with wrong options, which the nodes must refuse. Drawn only on request. */
+/** Faults that start nodes with wrong options, which the nodes must refuse. Not drawn by default. */
 export const misconfigurationKinds = [
   /** A node is started with other founding members. */
   'wrongMembers',
@@ -63,7 +69,10 @@ export const misconfigurationKinds = [
   'swappedDisks',
   /** A node is started with another engine. */
   'otherEngine',
-  /** A node is started on a disk of another epoch, whose records say that the disks of its peers are old or wiped. */
+  /**
+   * A node is started on a disk from another epoch (an id that changes when a cluster is restored or recovered). This
+   * node wrongly considers its peers' disks outdated or wiped. The peers must keep running nevertheless.
+   */
   'otherEpoch',
 ] as const;
 

@@ -44,7 +44,7 @@ export class SimulatedAddresses {
     return {
       address,
       savedMembers: disk.members,
-      // A crash in the meantime loses the write.
+      // The sleep simulates the disk's latency. If the process crashes during it, the write is lost.
       saveMembers: async (members) => {
         await sleep(machine.clock, 2 * machine.diskFactor);
         disk.members = members;

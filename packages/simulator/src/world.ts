@@ -19,7 +19,7 @@ export interface RuntimeFinding {
 export type RuntimeRule =
   /** No timer, callback or message handler throws. In production, this would end the process. */
   | 'no uncaught exception'
-  /** A host fails only after an injected disk error. */
+  /** A running node fails only if an injected fault, such as a disk error, explains the failure. */
   | 'hosts keep running'
   /** Every node starts, unless its disk prevents it. */
   | 'nodes start'
@@ -55,33 +55,48 @@ export type RuntimeRule =
   | 'leases'
   /** A change of members completes, and the voters are then the requested ones. */
   | 'members'
-  /** All nodes that take part have the same founders and the same epoch. */
+  /** All participating nodes have the same founding members and epoch (an id that a restore or recovery changes). */
   | 'one cluster'
-  /** A list becomes the voters only if all its nodes and a majority of the former voters have stated it. */
+  /**
+   * A configured list of voters takes effect only if every node in the list, and a majority of the previous voters,
+   * have been configured with that list.
+   */
   | 'agreed voters'
-  /** An unchanged list does not undo a change that an operator has made. */
+  /** While the configured list of voters is unchanged, it does not undo an operator's later change of the voters. */
   | 'lists apply once'
   /** In a healthy cluster, a broken connection causes no change of the leader. */
   | 'stable leader'
-  /** When one node of a healthy cluster ends, another leads at once, and no call at the others fails. */
+  /** When one node of a healthy cluster stops, the other nodes have a leader at once, and no call to them fails. */
   | 'smooth failover'
   /** Every `close()` resolves. */
   | 'closes end'
-  /** Holders of a lock overlap only if the earlier one was told first or was paused, and not at all while it can renew. */
+  /**
+   * Two holders of a lock overlap only if the earlier holder was paused or has already been told to stop. A holder that
+   * can renew its lock does not lose it. Revoked locks are exempt.
+   */
   | 'one holder'
-  /** Fencing tokens grow, and a guarded write is applied only while its lock is held. */
+  /** Fencing tokens grow, and a write that is conditional on a lock is applied only while that lock is held. */
   | 'fencing'
-  /** No occurrence of a schedule starts twice, is left out without a record, or succeeds when cut short. The record does not grow. */
+  /**
+   * No occurrence of a scheduled job starts twice, and every skipped occurrence is recorded. A run that a shutdown
+   * interrupted is not recorded as successful. The schedule's stored record stays bounded in size.
+   */
   | 'schedules'
-  /** A write applies at most once, and never after it failed without effect. Commands apply exactly once, in order. */
+  /**
+   * A write is applied at most once: exactly once if it succeeds, and never if its error says that it had no effect.
+   * A custom state machine applies the commands from one node in the order of their calls.
+   */
   | 'writes'
-  /** Reads are current, and watches complete. A mirror equals a revision, and is fresh or says that it is not. */
+  /**
+   * Reads are not stale, and watches miss no changes. A mirror (a client's local copy of keys) matches the store at one
+   * revision, and either is up to date or reports that it is disconnected.
+   */
   | 'freshness'
-  /** An application that reaches a working majority is served. Any other gets an error or a warning. */
+  /** An application that reaches a working majority is served. One that is not served gets an error or a warning. */
   | 'progress'
-  /** What is documented to continue does so, what is documented to be reported is, and calls keep their time limits. */
+  /** Tasks keep running and problems are reported as the documentation says. Calls end within their time limits. */
   | 'documented behaviour'
-  /** A node that cannot serve is not ready, and the diagnosis is not `healthy` while calls fail. */
+  /** A node that cannot serve does not report itself as ready. `explain()` does not say `healthy` while calls fail. */
   | 'readiness';
 
 /** What every run of a script reports. */
@@ -107,7 +122,7 @@ export class World extends EventQueue {
   readonly coverage = new Coverage();
   /** Number of injected faults, by kind. */
   readonly faults = new Coverage();
-  /** The machine whose process runs the current event and its promises; `undefined` for an event of the simulation itself. */
+  /** The simulated machine whose code is running now; `undefined` during an event of the simulator itself. */
   running: object | undefined;
   readonly #settle = promiseSettler(() => {
     this.running = undefined;
@@ -132,7 +147,10 @@ export class World extends EventQueue {
     return new Promise((resolve) => this.after(delayMs * 1000, resolve));
   }
 
-  /** Waits until `whyNot` returns no reason. If that takes longer than the limit, the rule is violated. */
+  /**
+   * Waits for a condition. `whyNot` returns the reason why the condition is not met yet, or false once it is met. After
+   * `limitMs`, that reason is reported as a violation of `rule`.
+   */
   async until(rule: RuntimeRule, whyNot: () => string | false, limitMs = 60_000): Promise<void> {
     const endMs = this.nowMs + limitMs;
     for (let reason = whyNot(); reason !== false; reason = whyNot()) {
@@ -221,7 +239,8 @@ export function describeError(error: unknown): string {
 }
 
 /**
- * Number of `process.nextTick` calls after which the event loop gets a turn, so that Node.js can report rejections.
+ * Simulated events are chained with `process.nextTick`, which starves the real event loop. After this many ticks, the
+ * loop gets a turn, so that Node.js can report unhandled rejections.
  */
 const settlesPerTurn = 1000;
 
@@ -232,7 +251,7 @@ type Settle = (callback: () => void) => void;
  * Returns the platform's fastest way to run code after all promises: `process.nextTick` on Node.js, which runs after
  * all microtasks, otherwise `setImmediate` or `setTimeout`.
  *
- * @param onSettled - Called before anything else runs after the promises, such as the real event loop.
+ * @param onSettled - Called as soon as the promises have settled, before the real event loop gets a turn.
  */
 function promiseSettler(onSettled: () => void): Settle {
   // biome-ignore lint/style/noRestrictedGlobals: only the platform knows when a turn of the event loop ends

@@ -72,7 +72,7 @@ export class StorageVersionError extends SynodError {
 }
 
 /**
- * A write or sync failed. Code `STORAGE_FAILED`. The effect is unknown, because the content of the disk is unknown: the
+ * A write or sync failed. Code `STORAGE_FAILED`. The data may or may not have reached the disk, so the
  * storage accepts nothing more and the node must stop. Opening the storage again reads what is actually on disk.
  */
 export class StorageFailedError extends SynodError {
@@ -139,11 +139,11 @@ export function hasCode(error: unknown, ...codes: readonly string[]): boolean {
 }
 
 /**
- * Returns the values of `errno` in errors with these codes. Node.js has no name for `EDQUOT` and `ESTALE`, and reports them with a
- * code such as `UNKNOWN`.
+ * Returns the `errno` values for these error codes. `EDQUOT` and `ESTALE` must be recognized by number, because Node.js
+ * reports them with a `code` such as `UNKNOWN`.
  */
 export function errorNumbersOf(codes: readonly string[]): number[] {
-  // Not imported, because this file also runs in browsers.
+  // `node:os` is not imported, because this file also runs in browsers.
   const numbers = globalThis.process?.getBuiltinModule?.('node:os').constants.errno;
   return Object.entries<number>(numbers ?? {})
     .filter(([code]) => codes.includes(code))
@@ -185,7 +185,7 @@ export class SnapshotFailedError extends SynodError {
   }
 }
 
-/** A recovery of the quorum has begun to change this storage, and has not ended. Code `RECOVERY_INTERRUPTED`. */
+/** `recoverQuorum` began to change this storage, but did not finish. Code `RECOVERY_INTERRUPTED`. */
 export class RecoveryInterruptedError extends SynodError {
   constructor() {
     super({

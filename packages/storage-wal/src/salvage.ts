@@ -1,8 +1,8 @@
 /**
- * Makes a damaged storage usable again, for a node whose peers can replace what is lost (see `RepairRecord`), or that
- * begins a new epoch. The storage goes back to an earlier state of itself: the log before its first damage,
- * or an empty log. The mark `damaged` says so until the runtime removes it.
- * A crash at any step is harmless, because the next start finds the damage again.
+ * Makes a damaged storage usable again by cutting its log off before the first damage, or by emptying the log. This
+ * loses data, so it is done only if the node's peers can replace the data (see `RepairRecord`), or during a recovery of
+ * the quorum. A marker file (a "mark") named `damaged` records the loss until the node's runtime removes it. A crash at
+ * any step is harmless, because the next start finds the damage again.
  */
 import { ByteWriter, type FileSystem, type StorageDamage } from '@synod/core';
 import { StorageCorruptError } from './errors.js';
@@ -20,18 +20,20 @@ import type { WalLimits } from './wal-options.js';
 /** Name of the mark that describes the damage. */
 export const damagedMark = 'damaged';
 
-/** Damaged files are kept under this suffix, until a start finds the storage repaired. */
+/** Suffix added to the names of damaged files. They are deleted at the first start after the repair. */
 const damagedSuffix = '.damaged';
 
 /**
- * Batch numbers that a rewritten log skips. After a power loss, `log-end` may lack the latest batches, and peers would
- * take a node whose count of writes went back for an older copy.
+ * How many batch numbers a rewritten log skips. The batch number is the node's count of writes, and must not decrease:
+ * peers would conclude that the node runs on an old copy of its data. The new log takes the number from the file
+ * `log-end`, which can be out of date after a power loss, so this margin is added.
  */
 const skippedBatches = 1 << 16;
 
 /**
- * Sets damaged snapshots aside. Whether data is lost shows afterwards, because the log may still have their entries.
- * All chunks are read, since the state machine could not be restored from a snapshot whose damage is found later.
+ * Renames damaged snapshots, newest first, until it finds an intact one. This need not lose data, because the log may
+ * still have their entries; the caller checks that afterwards. All chunks are verified now, because damage that is
+ * found later would make restoring the state machine fail.
  */
 export async function dropDamagedSnapshots(fileSystem: FileSystem, emit: WalLimits['emit']): Promise<void> {
   const { newest } = await listSnapshots(fileSystem);
@@ -44,7 +46,7 @@ export async function dropDamagedSnapshots(fileSystem: FileSystem, emit: WalLimi
   await dropDamagedSnapshots(fileSystem, emit);
 }
 
-/** Replaces the log by one segment with what can be used of it. */
+/** Replaces the damaged log with a single segment that holds the entries that are still usable. */
 export async function salvageLog(
   fileSystem: FileSystem,
   end: Pick<LogEnd, 'incarnation' | 'nextBatch'>,
@@ -53,7 +55,7 @@ export async function salvageLog(
   const { incarnation } = end;
   await writeMark(fileSystem, damagedMark, reason);
   const old = await listSegments(fileSystem);
-  // Because of the gap, recovery ignores the old segments as soon as the new one exists.
+  // `+ 2` leaves a gap in the sequence numbers, so recovery ignores the old segments as soon as the new one exists.
   const header = { incarnation, sequence: (old.at(-1) ?? 0) + 2, firstBatch: end.nextBatch + skippedBatches };
   const batch = new ByteWriter();
   beginBatch(batch);
@@ -70,7 +72,7 @@ export async function salvageLog(
 /**
  * Returns the damage that the marks record, if any.
  *
- * @throws {@link StorageCorruptError} when the highest term is lost too.
+ * @throws {@link StorageCorruptError} when `log-end`, the file that stores the highest term, is unreadable too.
  */
 export function recordedDamage(
   marks: ReadonlyMap<string, string>,
@@ -83,7 +85,7 @@ export function recordedDamage(
   throw new StorageCorruptError(logEndPath, 0, expected, 'no readable file');
 }
 
-/** Deletes the files that earlier starts have set aside, unless their repair is still in progress. */
+/** Deletes the `.damaged` files of earlier starts, unless the repair is still in progress. */
 export async function removeRepaired(
   fileSystem: FileSystem,
   marks: ReadonlyMap<string, string>,

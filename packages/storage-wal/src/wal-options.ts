@@ -16,8 +16,9 @@ export interface WalSettings {
   /** Maximum length of one write in bytes, as stored: 1 KiB to 1 GiB. Default 64 MiB. Longer writes are refused. */
   readonly recordBytesMax?: number | undefined;
   /**
-   * Once the log has this many segments, the live entries are moved out of the oldest segment. Range: 1
-   * to 1000. Default 4. Moved entries fill at most a quarter of each new segment.
+   * Once the log has this many full segments and half of it is obsolete, the entries that are still needed are moved out
+   * of the oldest segment, so that it can be deleted. Range: 1 to 1000. Default 4. Moved entries fill at most a quarter
+   * of each new segment.
    */
   readonly segmentsBeforeMove?: number | undefined;
   /**
@@ -49,7 +50,7 @@ export interface WalSettings {
 export interface WalOptions extends WalSettings {
   /** File system of the storage. Nothing else may write to it while the storage is open. */
   readonly fileSystem: FileSystem;
-  /** Incarnation for a new storage: random, 32 lower-case hexadecimal digits. Ignored if the storage exists. */
+  /** Random id for a new storage: 32 lower-case hexadecimal digits. Ignored if the storage exists. */
   readonly incarnation: Incarnation;
 }
 

@@ -39,8 +39,8 @@ export interface TraceTransport {
 }
 
 /**
- * A stage of a write. It starts when the log index `start` reaches the entry, and ends when the log index `end` reaches
- * it.
+ * A stage of a write. `start` and `end` each track a log index over time. For example, `synod.apply` starts when the
+ * commit index reaches the write's entry, and ends when the applied index reaches it.
  */
 interface Stage {
   readonly name: string;
@@ -203,8 +203,8 @@ function decodeEntry(payload: Uint8Array): [LogIndex, SpanContext] {
   return [index, proposal];
 }
 
-// Creates spans. All start and end times are passed explicitly from one clock, because the SDK's default start time is
-// rounded to milliseconds.
+// The functions below create spans. They pass all start and end times explicitly from one clock, because the SDK's
+// default start time is rounded to milliseconds.
 
 /** Maximum drift of span times from the wall clock before they are resynchronized, in milliseconds. */
 const driftMsMax = 2;

@@ -1,6 +1,6 @@
 /**
- * Faults of the real disk, for tests and demonstrations of whole nodes. They reach the thread of the write-ahead log,
- * which no replaced function of the main thread does. Node.js only.
+ * Injects faults into calls to the real disk, for tests and demonstrations of whole nodes. Unlike a mock of `node:fs`
+ * in the main thread, the faults also apply in the worker thread that writes the write-ahead log. Node.js only.
  *
  * @packageDocumentation
  */
@@ -12,21 +12,23 @@ import { parseFunction } from '@synod/core/toolkit';
 
 /** A call that is about to reach the disk. */
 export interface DiskCall {
-  /** `sync` is that of a directory or with all metadata, and `statfs` asks for the free space. */
+  /** The operation. `sync` is a full `fsync` of a file or directory, and `statfs` asks for the free space. */
   readonly name: 'write' | 'datasync' | 'sync' | 'statfs';
   /** The file's descriptor; -1 for `statfs`. */
   readonly descriptor: number;
   /** Length of a write; 0 for other calls. */
   readonly bytes: number;
-  /** `node:fs`, because a fault cannot use imports. */
+  /** The module `node:fs`. It is passed in because the fault function is copied to other threads without imports. */
   readonly fs: typeof fs;
 }
 
 /**
- * Decides the fate of a call. Its source text is copied to other threads, so it must not use anything outside of itself.
+ * Decides what happens to a disk call. The function's source text is copied to other threads, so it must not use outer
+ * variables or imports.
  *
- * @returns A delay in milliseconds; `hang` to be asked again shortly; or the code of an error, such as `EIO`. With a code,
- * `statfs` succeeds and reports no free space. Nothing lets the call pass.
+ * @returns `undefined` to let the call proceed, a number to delay it by that many milliseconds, `hang` to block it and
+ * have this function called again shortly, or an error code such as `EIO` to fail it. For an error code, `statfs` does
+ * not fail but reports no free space.
  */
 export type DiskFault<Data> = (call: DiskCall, data: Data) => number | 'hang' | `E${string}` | undefined;
 
@@ -35,8 +37,9 @@ const askAgainMs = 20;
 /**
  * Applies a fault to the storages that this thread opens from now on, and to the file handles of `node:fs/promises`.
  *
- * @param data - Cloned for each thread. To change a fault later, pass an array on a `SharedArrayBuffer`, or a file's path.
- * @returns A function that puts the originals back. Storages that are open keep the fault.
+ * @param data - The second argument of `fault`, cloned for each thread. To control the fault later, pass an array on a
+ * `SharedArrayBuffer`, or the path of a file that `fault` reads.
+ * @returns A function that removes the fault. The worker threads of storages that are already open keep it.
  *
  * @example
  * ```ts
@@ -46,7 +49,7 @@ const askAgainMs = 20;
  */
 export async function injectDiskFault<Data>(fault: DiskFault<Data>, data: Data): Promise<() => void> {
   parseFunction(fault, 'fault');
-  // The class of file handles is not exported.
+  // Node.js does not export the class `FileHandle`, so open any file to get its prototype.
   const file = await fs.promises.open(process.execPath);
   const handles: object = Object.getPrototypeOf(file);
   await file.close();
@@ -79,7 +82,7 @@ export async function injectDiskFault<Data>(fault: DiskFault<Data>, data: Data):
   };
 }
 
-/** Returns a function that puts the original back. */
+/** Replaces `owner[name]` with a proxy, and returns a function that restores the original. */
 function wrap(owner: object, name: string, handler: ProxyHandler<() => unknown>): () => void {
   const original = Reflect.get(owner, name);
   const set = (value: unknown): void => {
@@ -90,7 +93,7 @@ function wrap(owner: object, name: string, handler: ProxyHandler<() => unknown>)
   return () => set(original);
 }
 
-/** Returns code that applies a fault to the blocking calls of a thread. Its data is at a position of `workerData`. */
+/** Returns code that applies `fault` to a worker's synchronous `fs` calls, with `workerData[position]` as its data. */
 function preludeOf(fault: string, position: number): string {
   return `{
     const fs = process.getBuiltinModule('node:fs');

@@ -76,7 +76,7 @@ export class FaultProxy {
     for (const flow of this.flows('both')) flow.setHeld(false);
   }
 
-  /** Resets all connections. New ones work. */
+  /** Resets all open connections. Also ends `dropUntilReset`, so that new connections work again. */
   reset(): void {
     this.#droppedUntilReset = undefined;
     for (const { client, server } of this.#open.values()) {
@@ -115,7 +115,7 @@ export class FaultProxy {
   }
 }
 
-/** One direction of a connection. Its faults keep the data in order, and also apply to the end of the connection. */
+/** One direction of a connection. Faults never reorder its data. A close is delayed, held or dropped like data. */
 class Flow {
   /** Whether further data is discarded. */
   isDropped = false;
@@ -123,7 +123,7 @@ class Flow {
   delayMs = 0;
   /** The rate at which data is read and forwarded. Default: no limit. */
   bytesPerMs: number | undefined;
-  /** Receives each chunk first. It may change the bytes, and the faults that apply to them. */
+  /** Called with each chunk before faults apply to it. It may modify the bytes, or change the faults of this flow. */
   onChunk: ((chunk: Buffer) => void) | undefined;
   readonly #source: Socket;
   readonly #target: Socket;

@@ -54,29 +54,29 @@ export interface SkippableTest {
 }
 
 const isWindows = process.platform === 'win32';
-/** Only meant to catch what hangs, so it is far longer than anything takes on a busy machine. */
+/** Time limit for waits. It only has to catch hangs, so it is far longer than any step takes on a busy machine. */
 const waitMsMax = 60_000;
-/** Most polls are HTTP requests, which at a higher rate would take much of the CPU time of a test. */
+/** Time between polls. Most polls are HTTP requests, so faster polling would use much of a test's CPU time. */
 const pollIntervalMs = 50;
-/** Number of characters of each output stream that are kept at least. */
+/** Captured output is trimmed to this many characters, keeping the end, whenever it exceeds twice this length. */
 const outputLengthMax = 2 ** 24;
 /**
- * The reserved ports lie below the ephemeral range (from 32768 on Linux), below those of `synod demo --port 0` (from
- * 20000), and above 10080, which `fetch` and browsers refuse.
+ * The range for `reservePorts`. It starts above 10080, a port that `fetch` and browsers refuse. It ends below the ports
+ * of `synod demo --port 0` (from 20000) and the ephemeral ports (from 32768 on Linux).
  */
 const ports = { first: 10_100, end: 20_000, perBlock: 100 };
 
 /** The process groups that may still have members, each with a promise for the end of its first process. */
 const groups = new Map<number, Promise<unknown>>();
 const directories: string[] = [];
-/** The unused ports of this process's latest block. */
+/** Ports are reserved in blocks. This is the unused range of the block that this process reserved last. */
 let block = { next: 0, end: 0 };
 let watchdog: Writable | undefined;
 
 /**
  * A child process, which the constructor starts. It has its own process group, as a command in a terminal has. The whole
  * group is killed by {@link cleanUp}, and at the latest when this process ends, even by SIGKILL. Windows has
- * no groups: there, `cleanUp` kills the descendants of a process only while it runs.
+ * no process groups, so there `cleanUp` kills the child's descendants only if the child is still running.
  */
 export class Subprocess {
   /** Standard output since the last start. */
@@ -162,7 +162,7 @@ export class Subprocess {
     const { env, input, keepsInputOpen, echoesErrors, descriptorsMax, ...options } = this.#options;
     const limit = descriptorsMax ? ['sh', '-c', `ulimit -n ${descriptorsMax}; exec "$0" "$@"`] : [];
     const [program = '', ...args] = [...limit, ...this.command];
-    // pnpm sets NODE_PATH, which would hide imports that fail for users.
+    // Clear the NODE_PATH that pnpm sets, because it lets imports succeed that would fail for users.
     const environment = { ...process.env, NODE_PATH: '', NO_COLOR: '1', ...env };
     const child = spawn(program, args, { ...options, env: environment, detached: !isWindows });
     child.on('error', ({ message }) => this.#append('stderr', message));
@@ -287,9 +287,9 @@ export async function eventually<Value>(
 }
 
 /**
- * Reserves consecutive ports on 127.0.0.1 until this process ends, and returns the first. Neither an outgoing connection
- * nor another caller, in any process, gets one of them, so a server can start late or restart on its port. Port 0 is
- * only safe for a server that listens once.
+ * Reserves consecutive ports on 127.0.0.1 until this process ends, and returns the first. The ports are not given to
+ * outgoing connections or to other callers in any process, so a server can start late or restart on its port. Listening
+ * on port 0 is not enough for that, because another process can take the port while the server is down.
  *
  * @param count - 1 to 99.
  */
@@ -334,14 +334,14 @@ export function requireProgram(test: SkippableTest, program: string, debianPacka
   if (!isOnPath(program)) skipWithout(test, `${program} (Debian: ${debianPackage})`);
 }
 
-/** Skips a test unless the programs of Kubernetes are on the PATH. Also in CI, because Debian does not have them. */
+/** Skips a test unless the Kubernetes programs are on the PATH. It skips even in CI, because Debian lacks them. */
 export function requireKubernetes(test: SkippableTest): void {
   for (const program of ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubeadm', 'kubectl'])
     if (!isOnPath(program))
       test.skip(`needs ${program} 1.34 or later (conda-forge: kubernetes-server and kubernetes-client)`);
 }
 
-/** Skips a test unless this process may mount file systems. Also in CI, where containers rarely permit it. */
+/** Skips a test unless this process may mount file systems. It skips even in CI, as containers rarely allow it. */
 export function requireMount(test: SkippableTest): void {
   if (spawnSync('unshare', ['--mount', 'mount', '-t', 'tmpfs', 'tmpfs', tmpdir()]).status !== 0)
     test.skip('needs root on Linux (to mount a small file system)');
@@ -353,7 +353,10 @@ function isOnPath(program: string): boolean {
   return folders.some((folder) => existsSync(path.resolve(folder, file)));
 }
 
-/** A block belongs to the process that listens on its last port. The kernel ends the reservation with the process. */
+/**
+ * Reserves a free block of ports by listening on its last port, which acts as a lock between processes. The kernel
+ * releases that port when this process ends.
+ */
 async function reserveBlock(): Promise<typeof block> {
   for (let first = ports.first; first < ports.end; first += ports.perBlock) {
     const end = first + ports.perBlock - 1;
@@ -383,13 +386,13 @@ function tryListen(port: number): Promise<net.Server | undefined> {
 }
 
 /**
- * Sends the current process groups to a shell that kills them when its input closes, which is when this process ends.
- * An `exit` handler would not run if a test runner kills this process.
+ * Sends the ids of the current process groups to a watchdog shell. When this process ends, the shell's input closes,
+ * and the shell kills those groups. Unlike an `exit` handler, this also works if a test runner kills this process.
  */
 function updateWatchdog(): void {
-  // The id of a group without members can be reused.
+  // Forget groups that have no processes left, because their ids can be reused by unrelated processes.
   for (const group of groups.keys()) if (!isAlive(isWindows ? group : -group)) groups.delete(group);
-  // On Windows, Node.js itself ends its children with this process.
+  // Windows needs no watchdog, because there Node.js itself kills the children when this process ends.
   if (isWindows) return;
   if (watchdog === undefined) {
     const script = 'while read -r line; do last=$line; done; kill -s KILL -- $last';

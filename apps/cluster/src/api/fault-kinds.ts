@@ -6,7 +6,7 @@ import { fieldOf } from '@synod/etcd-server/internal/http';
 import type { ActiveFault, FaultType } from './rest-documents.js';
 
 interface FaultKind {
-  /** Number of nodes. Default: one or more. */
+  /** Number of nodes that a fault of this kind must name. Default: one or more. */
   readonly nodes?: 0 | 1 | 2;
   /** Range of the amount, if the kind has one. */
   readonly range?: readonly [least: number, most: number];
@@ -36,7 +36,7 @@ const kinds: Readonly<Record<FaultType, FaultKind>> = {
   },
   'slow-worker': {
     nodes: 1,
-    // Below the time after which the demo gives up a request.
+    // The maximum delay is less than the timeout of the demo's requests to its workers.
     range: [1, 5_000],
     describe: ([worker], ms) => `${worker} slower by ${ms} ms`,
   },

@@ -36,7 +36,7 @@ export interface NodeViewDocument {
     | {
         readonly state: 'fit' | 'starting' | 'trial' | 'ejected' | 'unhealthy';
         readonly share: number;
-        /** Why it gets the reads that it gets, as a sentence. */
+        /** A sentence that explains the node's share of the reads. */
         readonly reason: string | undefined;
       }
     | undefined;
@@ -118,7 +118,10 @@ export interface ClusterDocument {
 
 /** The workers of `synod demo`, as a client of the store sees them. */
 export interface WorkersDocument {
-  /** Names of the service in the registry, the election, the schedule and the share. */
+  /**
+   * The names that the workers use for their registered service, their leader election, their cron schedule and their
+   * share. A share is a set of work items (parts) that is divided among the workers.
+   */
   readonly service: string;
   readonly election: string;
   readonly schedule: string;
@@ -138,7 +141,7 @@ export interface WorkersDocument {
 /** How requests are distributed over the workers. `POST /v1/workers` changes it. */
 export interface BalancingDocument {
   readonly strategy: WorkerStrategy;
-  /** By the id of the worker: 0 to 100. A worker with the weight 0 gets no requests. */
+  /** Weight of each worker by its id, 0 to 100. A worker with weight 0 gets no requests. */
   readonly weights: Readonly<Record<string, number>>;
 }
 
@@ -149,20 +152,20 @@ export type WorkerStrategy = 'adaptive' | 'round-robin' | 'smooth-weighted-round
 export interface WorkerDocument {
   readonly id: string;
   readonly process: ProcessDocument;
-  /** Its entries in the registry. After a restart, that of the killed process remains until its lease expires. */
+  /** Its addresses in the service registry. The address of a killed process stays until its lease expires. */
   readonly addresses: readonly string[];
-  /** Number of the share's parts that it holds: none if it is down, or its lease has expired. */
+  /** Number of parts (work items) that the worker holds; 0 if it is down or its lease has expired. */
   readonly parts: number;
   /** Number of the recent requests that it has answered. */
   readonly requests: number;
   /** Mean latency of these requests; absent if there are none. */
   readonly latencyMs?: number | undefined;
-  /** The balancer's reason for this traffic, as a sentence; absent while the worker is not registered. */
+  /** A sentence that explains the worker's share of the requests; absent while the worker is not registered. */
   readonly reason?: string | undefined;
   readonly results: ResultsDocument;
 }
 
-/** The results that a worker has sent over UDP since the demo started. */
+/** One worker's delivery statistics since the demo started. A worker sends the results of its requests over UDP. */
 export interface ResultsDocument {
   readonly delivered: number;
   /** Delivered results that were not the next in order. Anything but 0 is a bug. */
@@ -188,7 +191,10 @@ export type PacketOutcome = 'accepted' | 'dropped' | 'caught' | 'duplicate';
 /** Body of `POST /v1/faults`. */
 export interface Fault {
   readonly type: FaultType;
-  /** The node or worker, the two ends of a link (sender first), or one side of a partition. Empty for faults of results. */
+  /**
+   * The target of the fault: a node or worker, the two ends of a link (sender first), or one side of a partition. Empty
+   * for `drop-results` and `corrupt-results`.
+   */
   readonly nodes: readonly NodeId[];
   /** Size of the fault: a percentage of the packets, or milliseconds. Absent if the fault type has no amount. */
   readonly amount?: number | undefined;

@@ -30,7 +30,7 @@ interface DemoFlags extends Omit<ClusterFlags, 'data'> {
   readonly smoke?: boolean;
 }
 
-/** Called when a step of the start has failed or is overdue. The demo continues unless it throws. */
+/** Called when a startup step fails or takes too long. The demo continues unless this callback throws. */
 type OnDelay = (error: unknown) => void;
 
 const leaderTimeoutMs = 20_000;
@@ -135,7 +135,7 @@ async function show(cluster: LocalCluster, { bare, smoke }: DemoFlags, onDelay: 
 }
 
 /**
- * Waits until the cluster has a leader, and calls `onDelay` each time that it is overdue.
+ * Waits until the cluster has a leader. Each time the wait times out, calls `onDelay` and then waits again.
  *
  * @throws SynodError `NO_LEADER` when too few nodes are left to elect a leader.
  */
@@ -144,7 +144,7 @@ async function waitForLeader(cluster: LocalCluster, onDelay: OnDelay): Promise<s
   let startMs = performance.now();
   let deadline = startMs + leaderTimeoutMs;
   for (;;) {
-    // On a busy machine, loading the program can take longer than the election.
+    // Extend the deadline while nodes are starting: on a busy machine, that can take longer than the election.
     const isStarting = [...cluster.processes.values()].some((node) => node.document().state === 'starting');
     if (isStarting) deadline = Math.min(performance.now(), startMs + 2 * leaderTimeoutMs) + leaderTimeoutMs;
     const leader = directory.leader();
@@ -165,7 +165,10 @@ async function waitForLeader(cluster: LocalCluster, onDelay: OnDelay): Promise<s
   }
 }
 
-/** Returns an error with the exit reason of a stopped node, because that reason tells the user what to fix. */
+/**
+ * Returns the error for a cluster in which too many nodes have exited. Its `code` is derived from their exit codes, so
+ * that the demo exits with the code of the underlying problem, such as a port in use.
+ */
 function tooFewNodes(exits: readonly (number | undefined)[]): Error {
   const code = exits.includes(exitUsage)
     ? 'INVALID_ARGUMENT'
@@ -215,7 +218,7 @@ function startWorkers(workers: DemoWorkers): Promise<WorkersDocument> {
   );
 }
 
-/** Kills the worker that leads, and checks that the election, the share, the registry and the balancer react. */
+/** Kills the leading worker, and checks that another is elected and that the killed one loses its work and address. */
 async function showFailover(workers: DemoWorkers, before: WorkersDocument): Promise<void> {
   const { leader: old, failures } = before;
   invariant(old !== undefined, 'the workers must have a leader');

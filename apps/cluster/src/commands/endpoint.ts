@@ -103,7 +103,7 @@ export function addEtcdFlags(command: Command): Command {
 
 /** Returns how to connect to the etcd at a URL, or `undefined` if the argument is a file. */
 export function parseEtcd(fileOrUrl: string, flags: EtcdFlags): EtcdEndpoint | undefined {
-  // USER:PASSWORD@HOST:PORT is a URL without its scheme. An error about a file would show the password.
+  // Treat USER:PASSWORD@HOST:PORT as a URL too. As a file name, it would appear in an error, password included.
   if (!fileOrUrl.includes('://') && !/^[\w.-]+:.*@[^@/]+:\d+$/.test(fileOrUrl)) return undefined;
   const { etcdCacert, etcdCert: cert, etcdKey: key, etcdUser = process.env.ETCDCTL_USER } = flags;
   const own = readTlsFiles({ cert, key }, ['--etcd-cert', '--etcd-key']);

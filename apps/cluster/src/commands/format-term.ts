@@ -1,4 +1,4 @@
-/** Terms, in the words of each engine. */
+/** Formats a Raft term or a Paxos ballot for display. */
 import { formatBallot } from '@synod/paxos';
 
 /** Formats a term with its noun: `term 5` for Raft, `ballot 3.1` for Paxos (round 3 of the first member). */

@@ -61,7 +61,7 @@ async function get(key: string, flags: KeyFlags): Promise<void> {
     printLine(`\n${note(`revision ${document.modRevision}, ${consistency}, answered by ${node}`)}`);
 }
 
-/** Reads in pages, each of which has its own revision. With `--json`, each key is one line. */
+/** Prints the keys with a prefix. They are read in pages, and each page may come from a different revision. */
 async function list(client: RestClient, prefix: string, { keysOnly = false, json }: KeyFlags): Promise<void> {
   const query = new URLSearchParams({ prefix, limit: '1000', keysOnly: String(keysOnly) });
   for (; ; await outputDrained()) {

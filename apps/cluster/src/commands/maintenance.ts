@@ -73,7 +73,7 @@ Example:
 
 async function resync(flags: EndpointFlags): Promise<void> {
   const urls = parseEndpoints(flags);
-  // The next address would be a node whose state is correct.
+  // With several URLs, the client could fail over to a healthy node and replace that node's state instead.
   if (urls.length > 1)
     throw new InvalidArgumentError(
       `--endpoint has ${urls.length} URLs, but resync replaces the state of one node: give only the URL of that node`,

@@ -87,7 +87,7 @@ function withChangeFlags(command: Command): Command {
 /** Reads `ID` or `ID=URL`. */
 function nodeOf(text: string): { readonly id: string; readonly urls: { readonly peer?: string } } {
   const [id = '', ...url] = text.split('=');
-  // Without an id, the text is a URL, which can contain a password.
+  // A colon means that the user gave a URL without `ID=`. Hide its password, because the error quotes the text.
   parseNodeId(id.includes(':') ? hideCredentials(text) : id, 'the new node');
   const peer = url.length === 0 ? {} : { peer: parseUrl(url.join('='), 'the new node', 'ws', 'wss') };
   return { id, urls: peer };
@@ -99,8 +99,8 @@ async function change(flags: ChangeFlags, request: Change): Promise<void> {
 }
 
 /**
- * Repeats the request until the change is complete. Each step is refused if the members have changed since the previous
- * step.
+ * Repeats the request until the change is complete, because a change can take several steps. With `ifIndex`, the
+ * cluster refuses a request if the members have changed since the previous response.
  */
 async function complete(client: RestClient, request: Change, waitS: number): Promise<MembersDocument> {
   const endMs = performance.now() + waitS * 1_000;

@@ -16,7 +16,7 @@ import type { Flags } from '../config/flags.js';
 
 import { printLine } from './terminal.js';
 
-/** Layouts of a line. Those of `synod etcd` are etcd's. */
+/** Formats of a log line, by command. `synod etcd` uses the same formats as etcd. */
 const layouts: Record<Flags['program'], Record<'text' | 'json', typeof formatText>> = {
   node: { text: formatText, json: formatJson },
   etcd: {
@@ -67,7 +67,7 @@ function openOutput(name: string): (line: string) => void {
     try {
       fs.writeSync(descriptor, `${line}\n`);
     } catch {
-      // A full disk must not stop the node.
+      // Fall back to standard error, so that a full disk does not stop the node.
       toStderr(line);
     }
   };

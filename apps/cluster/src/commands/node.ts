@@ -72,7 +72,11 @@ async function runNode(flags: Flags, log: NodeLog): Promise<void> {
   log.write({ node: options.id, timeMs: Date.now(), event: { type: 'stopped' } });
 }
 
-/** Announces the node. Resolves when a member that behaves as etcd's was removed, and rejects if its initial check fails. */
+/**
+ * Logs that the node has started, and waits. Rejects if the startup check finds that its state has diverged. For an
+ * etcd-style member (run by `synod etcd`, or without `--id`), resolves when it is removed from the cluster. For other
+ * nodes, never resolves.
+ */
 async function serve(node: RunningNode, options: NodeOptions, flags: Flags, log: NodeLog): Promise<void> {
   const { id, cluster, data, settings } = options;
   const say = (message: string) => log.say('info', id, 'started', message);
@@ -91,7 +95,8 @@ async function serve(node: RunningNode, options: NodeOptions, flags: Flags, log:
       `Synod ${version} starts member ${id} of cluster ${cluster} with ${settings.engine}, data in ${data}`,
     );
   if (flags.program === 'node' && options.names === undefined) {
-    // Such a member does not call `publish`, which would apply the setting.
+    // The setting `keepsHistory` takes effect only when `server.ready()` is called. Etcd-style members call it through
+    // `host.publish` below. This node returns before that, so it makes the call here.
     const warn = (error: unknown) => log.say('warn', id, 'keepsHistoryFailed', describeCauses(error));
     if (settings.keepsHistory) node.host.opened().server.ready().catch(warn);
     return await corruption;

@@ -1,10 +1,10 @@
-/** What surrounds every command: tracing, the report of an error, and the exit code. */
+/** The wrapper around every command: it starts tracing, prints errors, and sets the exit code. */
 import { isSynodError } from '@synod/core';
 import { startTracing, tracing } from '../api/process-tracing.js';
 import { exitCodeOf, exitUsage } from '../exit-codes.js';
 import { finishOutput, isReaderGone, printError, watchOutput } from './terminal.js';
 
-/** Runs a command, and exits with the code that `run` returns or that belongs to its error. */
+/** Runs a command, and exits with the code that `run` returns. If `run` throws, the error determines the code. */
 export async function runAndExit(command: string | undefined, run: () => Promise<number>): Promise<never> {
   watchOutput();
   const code = await startTracing(command).then(run).catch(report);

@@ -23,7 +23,8 @@ export async function withTemporaryDirectory<Result>(
   try {
     return await use(directory);
   } finally {
-    // A signal that came during synchronous work is delivered at the next poll for I/O, and lost without its listener.
+    // Let the event loop poll for I/O before the listeners are removed. A signal that arrived during synchronous work
+    // is delivered only at that poll, and would be lost if its listener were gone.
     await nextTurn();
     await nextTurn();
     remove();

@@ -1,4 +1,4 @@
-/** `synod top`: shows the nodes and the findings in a terminal, and refreshes them. */
+/** `synod top`: a live view of the nodes, and of the problems that `synod explain` finds. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseIntegerText } from '@synod/etcd-server/internal/http';
 import type { ExplainDocument, NodeSummary } from '@synod/telemetry';

@@ -1,6 +1,6 @@
 /**
- * The flags of etcd 3.4 to 3.6 that are not the alias of one setting: those that are translated into settings, and those
- * that Synod does not implement. Their names lack the prefix `experimental-`.
+ * Handles the flags of etcd 3.4 to 3.6 that are not simply another name for a Synod setting. Some are translated into
+ * settings, and others are not implemented. Flags are listed here without their prefix `experimental-`.
  */
 import { InvalidArgumentError } from '@synod/core';
 import { parseChoice } from '@synod/core/toolkit';
@@ -57,7 +57,7 @@ interface UnsupportedFlags {
    * different cluster than intended.
    */
   readonly areRefused?: true;
-  /** The one value with which such a flag is still accepted. */
+  /** A value that is accepted despite `areRefused`, such as `off` for `--proxy`. */
   readonly allowed?: string;
   /** Names of the flags that take a value. */
   readonly values?: readonly string[];
@@ -174,7 +174,7 @@ const unsupportedFlags: readonly UnsupportedFlags[] = [
   },
 ];
 
-/** Whether a flag is boolean, for every flag of this file. */
+/** Maps the name of each translated or unsupported flag to whether that flag is boolean. */
 export const otherFlags: ReadonlyMap<string, boolean> = new Map([
   ...Object.keys(translatedFlags).map((name) => [name, /^(enable-|version|help)/.test(name)] as const),
   ...unsupportedFlags.flatMap(({ values = [], booleans = [] }) =>
@@ -186,17 +186,18 @@ export const otherFlags: ReadonlyMap<string, boolean> = new Map([
 const stateCheckMs = 10_000;
 const logStreams = ['default', 'stderr', 'stdout', 'systemd/journal'];
 
-/** Returns the name under which a flag is known. etcd 3.6 has dropped the prefix from most flags, and accepts both forms. */
+/** Resolves aliases and strips `experimental-`. etcd 3.6 accepts most such flags with or without that prefix. */
 export function canonicalFlag(name: string): string {
   const stable = name.replace(/^experimental-/, '');
   return flagAliases.get(stable) ?? stable;
 }
 
 /**
- * Adds the settings that the flags of this file stand for, each with its flag's rank, and notes those without effect.
+ * Translates the flags of this file into settings, and adds these to `values`. Each setting inherits the precedence
+ * (`rank`) of its flag. Adds a warning to `notes` for each unsupported flag that is ignored.
  *
  * @param values - The given values, by setting or flag.
- * @throws InvalidArgumentError for a flag that promises more than the node does.
+ * @throws InvalidArgumentError for a flag that the node can neither honour nor safely ignore.
  */
 export function translateOtherFlags(values: Map<string, FlagValue>, notes: string[]): void {
   const set = (name: SettingName, from: FlagValue, text: string) =>
@@ -240,7 +241,7 @@ function checkPromises(values: ReadonlyMap<string, FlagValue>): void {
     );
 }
 
-/** Returns what a list of feature gates sets. A gate that is named has precedence over `AllAlpha` or `AllBeta`. */
+/** Yields the settings and flags that `--feature-gates` sets. An explicit gate overrides `AllAlpha` and `AllBeta`. */
 function* readGates(list: FlagValue): Generator<[string, FlagValue]> {
   const given = new Map<string, string>();
   for (const item of itemsOf(list.text)) {

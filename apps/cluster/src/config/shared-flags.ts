@@ -25,11 +25,11 @@ export function settingOption(name: SettingName, description = describeSetting(n
   const value =
     type === 'boolean' ? '[boolean]' : `<${/^[A-Z]+$/.test(range) ? range.toLowerCase() : 'value'}>`;
   const option = new Option(`${spellSetting(name, 'node')} ${value}`, description);
-  // As for `synod node`, an empty variable is not set.
+  // An empty environment variable counts as unset, as it does in `synod node`.
   return process.env[variableOf(name)] === '' ? option : option.env(variableOf(name));
 }
 
-/** Returns the protection of a gateway's port, by the same rules as for a node. */
+/** Returns the TLS and token settings of a gateway's port, by the same rules as for a node. */
 export async function readGatewaySecurity(values: FlagValues, host: string): Promise<ClientPortSecurity> {
   const flags = await readFlags('node', formatFlags(values, clientPortFlags));
   const scheme = findTlsFlag(flags, 'client') === undefined ? 'http' : 'https';

@@ -26,8 +26,9 @@ const replayMs = 1_000;
 const idleTimeoutMs = 40_000;
 
 /**
- * Responds with the events of the gateway and of all nodes. While etcd's authentication is enabled, the shared feed gets
- * no events from the nodes. A client then gets its own streams from them, so that each node checks its credentials.
+ * Streams the events of the gateway and of all nodes to a client, normally from the feed `shared`. While etcd's
+ * authentication is enabled, `shared` lacks the nodes' events, because the gateway has no login. In that case, each
+ * client that sends credentials gets its own streams from the nodes, which check those credentials.
  */
 export function streamClusterEvents(
   directory: NodeDirectory,
@@ -85,7 +86,8 @@ export function followNodes(
         .push(text.decode(chunk, { stream: true }))
         .map(parseJson)
         .filter(isEvent)) {
-        // The node sends only events after the last id. A smaller id means that it restarted with its clock set back.
+        // Store the id even if it is smaller than the last one. A node's event ids start from its clock, so they can
+        // decrease if it restarts with the clock set back.
         lastIds.set(node, id);
         const gatewayTimeMs = Date.now();
         const aheadMs = timeMs - gatewayTimeMs;
@@ -119,7 +121,7 @@ export function followNodes(
   };
 }
 
-/** Adds the level and the sentence that the log has for an event, so that the dashboard need not know its type. */
+/** Adds the log level and message to a non-debug event, so that the dashboard can show events of any type. */
 export function withLine(event: EventDocument['event']): EventDocument['event'] {
   const line = logLineOf({ ...event, repeats: undefined });
   return line.level === 'debug' ? event : { ...event, line };

@@ -12,7 +12,7 @@ const samplesMax = 300;
 export class ClusterSamples {
   readonly #directory: Pick<NodeDirectory, 'nodes' | 'leader'>;
   readonly #traffic: () => TrafficSignals;
-  /** Refusal counts at the previous sample, by node. The key of the gateway is `this`. */
+  /** Refusal counts at the previous sample, by node. The gateway's own count is stored under the key `this`. */
   readonly #refusals = new WeakMap<object, number>();
   readonly #samples: SampleDocument[] = [];
   readonly #timer = setInterval(() => this.#sample(), sampleMs).unref();
@@ -92,7 +92,7 @@ export class ClusterSamples {
     const total = traffic.refusals.reduce((sum, { count }) => sum + count, 0);
     const before = this.#refusals.get(source) ?? total;
     this.#refusals.set(source, total);
-    // The total decreases when a node restarts, or when the count of an error code expires.
+    // The total can decrease, because counts are dropped when they expire or when a node restarts.
     return Math.max(0, total - before);
   }
 

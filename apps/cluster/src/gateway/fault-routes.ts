@@ -38,7 +38,7 @@ export function faultRoutes(parts: FaultParts, checkNode: (id: NodeId) => void):
   ];
 }
 
-/** If the gateway has tokens, the HTTP server has checked them already. */
+/** Throws unless the request may inject faults. Its token, if one is required, was checked by the HTTP server. */
 function authorize({ faults, host, security }: FaultParts, request: HttpRequest): FaultControl {
   if (faults === undefined) {
     const message =
@@ -63,7 +63,7 @@ async function inject(parts: FaultParts, request: HttpRequest): Promise<HttpAnsw
   return list(control);
 }
 
-/** Without an id, heals all faults. */
+/** Heals the fault `id`, or all faults if no id is given. */
 function heal(parts: FaultParts, request: HttpRequest, id?: string): HttpAnswer {
   const control = authorize(parts, request);
   const active = control.active();
@@ -84,7 +84,7 @@ async function killOrRestart(
 ): Promise<HttpAnswer> {
   const control = authorize(parts, request);
   const [node = '', action, ...more] = request.rest.split('/');
-  // The workers of the demo have processes, but are not nodes.
+  // Skip the membership check for a local process, because it may be a demo worker, which is not a member.
   if (parts.processOf?.(node) === undefined) checkNode(node);
   if ((action !== 'kill' && action !== 'restart') || more.length > 0) {
     const message =

@@ -38,8 +38,8 @@ const ejectionMsMax = 60_000;
 const checkIntervalMs = 1_000;
 
 /**
- * Maximum load of a node relative to the average, so that popular keys do not overload their node (Mirrokni, Thorup and
- * Zadimoghaddam, 2016).
+ * For the hashing strategies: maximum load of a node relative to the average, so that popular keys do not overload
+ * their node (Mirrokni, Thorup and Zadimoghaddam, 2016).
  */
 const loadFactor = 1.25;
 
@@ -122,7 +122,7 @@ export class NodeBalancer {
 
   /** Returns the health of each node, and the reason for its share of the requests. */
   status(): readonly (EndpointHealthStatus & { readonly reason: string | undefined })[] {
-    // Otherwise only a read would end a slow start or an ejection.
+    // End the slow starts and ejections that have expired. On an idle gateway, no request triggers this update.
     this.#health.advance(performance.now());
     const reasons = new Map(this.#balancer.status().map(({ endpoint, reason }) => [endpoint.id, reason]));
     return this.#health.status().map((health) => ({ reason: reasons.get(health.id), ...health }));
@@ -132,8 +132,8 @@ export class NodeBalancer {
     const health = new EndpointHealth({
       slowStart: { windowMs: slowStartMs },
       ejection: { ejectionMs, intervalMs: checkIntervalMs, ejectionMsMax },
-      // Disables panic mode. That mode would send reads to unhealthy nodes, but here these nodes are known to be
-      // unreachable.
+      // Disables panic mode, in which the balancer also uses unhealthy nodes when too few are healthy. That would not
+      // help here, because an unhealthy node is unreachable or has reported that it cannot serve.
       panicShare: 0,
       onEvent: (event) => this.#report(event),
     });

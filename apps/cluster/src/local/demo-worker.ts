@@ -1,7 +1,9 @@
 /**
- * A worker of the demo, as a process of its own. It is a small application of `@synod/etcd-client`: it answers HTTP
- * requests, lists itself in the registry, campaigns in an election, and takes part in a schedule and a share. It sends
- * the result of each request over UDP, with `@synod/integrity`.
+ * The program of a worker process in `synod demo`, a small example application of `@synod/etcd-client`. A worker
+ * registers for service discovery, campaigns in an election and runs a cron job (`schedule`). The workers also divide a
+ * set of work items, called mailboxes, among themselves (`share`).
+ *
+ * A worker accepts requests over HTTP, and sends the result of each request over UDP, with `@synod/integrity`.
  */
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
@@ -17,14 +19,14 @@ import {
   workMs,
 } from './worker-settings.js';
 
-/** Shorter than an application would choose, so that a killed worker is missed soon. */
+/** TTL of the worker's leases. It is shorter than in a real application, so that a killed worker is noticed soon. */
 const ttlMs = 3000;
 const mailboxes = [...'abcdefghijkl'];
 
 const { id, endpoints, access, resultPort }: WorkerSettings = JSON.parse(process.env.SYNOD_WORKER ?? '');
 const client = connect(endpoints, { ...access, onWarning: ({ message }) => console.log(message) });
 const stop = () => void client.close().then(() => process.exit());
-// The terminal sends Ctrl-C to all processes. The parent then stops the workers before the nodes.
+// Ignore Ctrl-C, which the terminal sends to all processes. The parent handles it and stops the workers first.
 process
   .on('SIGINT', () => {})
   .on('SIGHUP', () => {})
@@ -47,21 +49,21 @@ await once(server, 'listening');
 process.send?.({ type: 'listening' } satisfies NodeReport, () => {});
 const instance = { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, metadata: { id } };
 Promise.all([
-  // The limit is long, because a worker may be restarted while the store has no majority.
+  // The timeout is one hour, because a worker may be restarted while the cluster has no quorum and must then wait.
   client.register(demoNames.service, instance, { ttlMs, timeoutMs: 3_600_000 }),
   client.lead(demoNames.election, coordinate, { ttlMs, value: id }),
   client.schedule(demoNames.schedule, '*/2 * * * * *', countRun, { ttlMs, processName: id }),
   client.share(demoNames.share, mailboxes, openMailbox, { ttlMs, processName: id }),
 ]).catch(({ message }: Error) => process.send?.({ type: 'failed', message } satisfies NodeReport, stop));
 
-/** Sends the result of a request over UDP, and a receipt as the response. */
+/** Sends the result of a request over UDP. The HTTP response only confirms that the request was accepted. */
 function answer(response: ServerResponse): void {
   const sender = results.send();
   if (sender === undefined) response.writeHead(503).end();
   else response.writeHead(202).end(JSON.stringify({ id, sender } satisfies WorkerReceipt));
 }
 
-/** Leads until the leadership is lost. */
+/** Runs while this worker is the elected leader. Tells the parent when the leadership begins and ends. */
 async function coordinate({ signal, token }: Lock): Promise<void> {
   leaderToken = token;
   reportHoldings();
@@ -70,14 +72,17 @@ async function coordinate({ signal, token }: Lock): Promise<void> {
   reportHoldings();
 }
 
-/** Counts the runs. The guard makes the store refuse the write of a worker that was taken for dead. */
+/** Counts the runs of the cron job. With `guard`, the store refuses the write if this worker's lease has expired. */
 async function countRun({ signal, guard }: Ownership): Promise<void> {
   await client
     .keys<number>(`${demoNames.schedule}/`)
     .update('runs', (runs) => Number(runs ?? 0) + 1, { when: [guard], signal });
 }
 
-/** Writes down who reads a mailbox now, and keeps it open until it is lost. */
+/**
+ * Runs while this worker owns a mailbox. Stores the worker's id under the mailbox's key, and tells the parent when the
+ * ownership begins and ends.
+ */
 async function openMailbox(mailbox: string, { signal, guard }: Ownership): Promise<void> {
   await client.keys(`${demoNames.share}/`).put(mailbox, id, { when: [guard], signal });
   openMailboxes.add(mailbox);

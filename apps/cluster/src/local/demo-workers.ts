@@ -1,8 +1,11 @@
 /**
- * Runs the workers of the demo, and acts as their customer: it follows the registry and the election, sends requests
- * through the balancer, and receives their results over UDP. It finds the workers only through the store, so the dashboard
- * shows what an application sees. But a store without a quorum cannot report that leases have expired, so a worker counts
- * as a holder only while it says so too.
+ * Runs the worker processes of `synod demo`, and acts as their client: it sends them requests through the balancer, and
+ * receives the results over UDP. The workers use the cluster's key-value store to register their addresses, elect a
+ * leader, and divide work among themselves. This file finds them through that store, as an application would.
+ *
+ * Without a quorum, the store cannot report that a worker's lease has expired. Each worker therefore also reports
+ * directly whether it leads and how much work it owns (`holdings`). The dashboard shows a worker as a leader or an
+ * owner only while that report confirms it.
  */
 import { fileURLToPath } from 'node:url';
 import { type Client, connect, type DiscoveredInstance, type Leader } from '@synod/etcd-client';
@@ -13,10 +16,10 @@ import { ResultReceiver } from './result-receiver.js';
 import { demoNames, type WorkerSettings } from './worker-settings.js';
 import { WorkerTraffic } from './worker-traffic.js';
 
-/** The build puts the worker beside the program. */
+/** The build writes `demo-worker.js` to the same directory as the bundle that contains this code. */
 const workerFile = fileURLToPath(new URL('./demo-worker.js', import.meta.url));
 
-/** The workers, from {@link DemoWorkers.start} to {@link DemoWorkers.stop}. */
+/** Manages the workers. They run from {@link DemoWorkers.start} until {@link DemoWorkers.stop}. */
 export class DemoWorkers {
   readonly all = new Map<string, { readonly process: NodeProcess; readonly results: ResultReceiver }>();
   readonly #store: Pick<WorkerSettings, 'endpoints' | 'access'>;
@@ -34,7 +37,7 @@ export class DemoWorkers {
       token: security.token,
       ...(endpoints[0]?.startsWith('https') && { tls: { ca, cert, key } }),
     };
-    // The dashboard reports outages of the store itself.
+    // Ignore the client's warnings, because the dashboard already shows outages of the store.
     this.#client = connect(endpoints, { ...access, onWarning: () => {} });
     this.#store = { endpoints, access };
     this.#traffic = new WorkerTraffic(ids, ({ id, sender }) => this.all.get(id)?.results.report(sender));
@@ -55,7 +58,8 @@ export class DemoWorkers {
     const { service, election, schedule } = demoNames;
     void follow(this.#client.discover(service), (instances) => {
       this.#instances = instances;
-      // After an outage of the store, all leases can expire although the workers still answer.
+      // If the registry is empty, keep sending to the previous addresses. After an outage of the store, all leases can
+      // expire although the workers still answer.
       if (instances.length === 0) return;
       this.#traffic.update(instances.map(({ url, metadata }) => ({ id: String(metadata?.id), url })));
     });
@@ -77,7 +81,7 @@ export class DemoWorkers {
     }
   }
 
-  /** See {@link WorkerTraffic.balance}. Returns the new strategy and weights. */
+  /** Changes the balancer's strategy or weights (see {@link WorkerTraffic.balance}), and returns the new settings. */
   balance(change: Readonly<Record<string, unknown>>): BalancingDocument {
     this.#traffic.balance(change);
     return this.#traffic.balancing;
@@ -127,6 +131,7 @@ async function follow<Value>(values: AsyncIterable<Value>, use: (value: Value) =
   try {
     for await (const value of values) use(value);
   } catch {
-    // Somebody has enabled authentication or overwritten the demo's keys. The last state stays, and the nodes continue.
+    // The watch fails if somebody enables authentication or overwrites the demo's keys. Ignore the error, so that the
+    // demo keeps running. The dashboard then shows the last value that was received.
   }
 }

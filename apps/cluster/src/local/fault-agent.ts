@@ -9,13 +9,17 @@ import { type DiskCall, injectDiskFault } from '@synod/testing/disk-faults';
 import { wrapSockets } from './faulty-sockets.js';
 import type { NodeFaults } from './node-faults.js';
 
-/** The disk faults, in memory that the thread of the log shares. Each array has one element. */
+/** The disk faults. Each array has one element, in memory that is shared with the write-ahead log's thread. */
 interface DiskState {
   readonly reservePath: string;
   readonly syncDelayMs: Int32Array;
   /** 1 while the disk is full. */
   readonly isFull: Int32Array;
-  /** Size of the reserve plus the free space, while the disk is full; -1 until the first write. */
+  /**
+   * Space that the node has left on the full disk: the simulated free space plus the size of the reserve file. The
+   * write-ahead log keeps that file (`reservePath`) to set disk space aside. The value is -1 until the first write to
+   * the full disk.
+   */
   readonly spareBytes: Int32Array;
 }
 
@@ -24,7 +28,7 @@ const shared = () => new Int32Array(new SharedArrayBuffer(4));
 const disk = { syncDelayMs: shared(), isFull: shared(), spareBytes: shared().fill(-1) };
 let faults: NodeFaults;
 
-// Worker threads preload this file too, but have no IPC channel.
+// Run only on the main thread. Worker threads preload this file too, but have no IPC channel.
 if (process.send !== undefined) {
   // Delay the node's startup until the first list of faults has arrived, because injected faults must stay in effect
   // across a restart.
@@ -51,9 +55,9 @@ function shiftedDate(offsetMs: number): DateConstructor {
 }
 
 /**
- * Decides a call to the disk, on whichever thread makes it. A full disk behaves like a copy-on-write file system that
- * another program has filled, so even an overwrite needs free space. Space becomes free only when the write-ahead log
- * shrinks its `reserve` file.
+ * Returns the fault for one disk call: a delay in milliseconds, `ENOSPC`, or `undefined` for none. It runs on the
+ * thread that makes the call. A full disk behaves like a copy-on-write file system that another program has filled, so
+ * even an overwrite needs free space. Space becomes free only when the write-ahead log shrinks its `reserve` file.
  */
 function diskFault(
   { name, descriptor, bytes, fs }: DiskCall,

@@ -33,7 +33,7 @@ async function tryPort(host: string, port: number): Promise<Error | undefined> {
 
 /**
  * Chooses the ports of a cluster. The nodes' client ports follow the gateway's port, and each peer port is 50 above the
- * node's client port.
+ * node's client port: with the gateway on 8700, the first node gets 8701 and 8751. The last resort is random ports.
  *
  * @param host - Host of the gateway; the nodes listen on 127.0.0.1.
  * @param port - Port of the gateway; 0 for any.

@@ -29,7 +29,10 @@ import { choosePorts } from './free-ports.js';
 import { faultsOfNode } from './node-faults.js';
 import { type NodeOutput, NodeProcess } from './node-process.js';
 
-/** Options of a local cluster, as parsed from the command line. In file names, `{id}` stands for a node or `gateway`. */
+/**
+ * Options of a local cluster, as parsed from the command line. In the names of certificate, key and token files, `{id}`
+ * is replaced by each node's id, or by `gateway` for the gateway.
+ */
 export interface ClusterFlags extends SecurityFlags {
   readonly nodes?: string;
   readonly data: string;
@@ -54,9 +57,12 @@ export const sharedSettings: readonly SettingName[] = [
   ...securityFileFlags,
   ...(['catchesUpFirst', 'insecureAllowAnyClient', 'record', 'recordBytesMax'] as const),
 ];
-/** The settings that are chosen for each node. */
+/** The settings whose values `startLocalCluster` computes, instead of passing them on from the command line. */
 const ownSettings = ['id', 'directory', 'cluster', 'peers', 'clientListen', 'clientUrls'] as const;
-/** The nodes get all their settings as flags. A variable such as `SYNOD_NAME` is meant for a single node. */
+/**
+ * Removes the settings' environment variables from the child processes, which get all settings as flags. A variable
+ * such as `SYNOD_NAME` is meant for a single node, but every node would inherit it.
+ */
 const withoutVariables = Object.fromEntries(settingNames.map((name) => [variableOf(name), undefined]));
 
 /** A running cluster. */
@@ -132,7 +138,7 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
     processes,
     workers,
     stop: async () => {
-      // The clients stop first, because nodes wait until their clients have disconnected.
+      // Stop the gateway and the workers first, because the nodes wait until these clients have disconnected.
       await gateway.close();
       await workers?.stop();
       await Promise.all([...processes.values()].map((node) => node.stop()));
@@ -157,14 +163,14 @@ function argumentsOf(flags: ClusterFlags & FlagValues): readonly string[] {
   ];
 }
 
-/** Arguments for `node` that preload the agent. The build puts the agent beside the program. */
+/** Node.js arguments that preload `fault-agent.js`, which the build writes to the same directory as `main.js`. */
 const agentArguments: readonly string[] = ['--import', new URL('./fault-agent.js', import.meta.url).href];
 
 /**
  * Injects faults into the processes of a local cluster: by signals, and through the agent that each process preloads.
  *
- * @param processes - Their arguments must include {@link agentArguments}.
- * @param ports - Their peer ports, in the same order.
+ * @param processes - The nodes' processes. Each must be started with {@link agentArguments}.
+ * @param ports - The nodes' peer ports, in the order of `processes`.
  */
 function localFaults(
   processes: ReadonlyMap<NodeId, NodeProcess>,

@@ -1,4 +1,6 @@
-/** The faults to inject into one node's process. `synod demo` sends them to the fault agent in that process. */
+/**
+ * The faults to inject into one node. `synod demo` sends them to `fault-agent.ts`, which runs in the node's process.
+ */
 
 import type { NodeId } from '@synod/core';
 import type { Fault, FaultType } from '../api/rest-documents.js';

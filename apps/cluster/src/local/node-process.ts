@@ -13,7 +13,7 @@ import type { WorkerFaults, WorkerHoldings } from './worker-settings.js';
 export type NodeReport =
   /** Clients and peers can connect. */
   | { readonly type: 'listening' }
-  /** A worker has gained or lost something. */
+  /** A worker of the demo has gained or lost the leadership, or a part of the work that the workers share. */
   | ({ readonly type: 'holding' } & WorkerHoldings)
   /** The node is exiting because of an error. */
   | { readonly type: 'failed'; readonly message: string };
@@ -73,7 +73,7 @@ export class NodeProcess {
     return this.#isPaused;
   }
 
-  /** Returns what the running process of a worker has last reported. */
+  /** Returns the worker's latest `holding` report; `undefined` before the first report and after the process exits. */
   get holdings(): WorkerHoldings | undefined {
     return this.#holdings;
   }
@@ -134,7 +134,7 @@ export class NodeProcess {
       this.#isPaused = isPaused;
   }
 
-  /** Sends faults to the agent of a node, or to a worker. Does nothing if the process has exited. */
+  /** Sends the faults to inject to a node (see `fault-agent.ts`) or a worker. Does nothing if it has exited. */
   send(faults: NodeFaults | WorkerFaults): void {
     if (this.#child?.connected) this.#child.send(faults, () => {});
   }
@@ -154,7 +154,7 @@ export class NodeProcess {
     const child = this.#child;
     if (child === undefined) return;
     this.setPaused(false);
-    // On Windows, every signal ends a process at once.
+    // On Windows, every signal kills a process at once, so request the shutdown by closing the IPC channel.
     if (process.platform === 'win32' && child.connected) child.disconnect();
     else child.kill('SIGTERM');
     const killTimer = setTimeout(() => child.kill('SIGKILL'), stopTimeoutMs);

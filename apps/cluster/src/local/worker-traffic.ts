@@ -29,14 +29,17 @@ const strategies: Readonly<Record<WorkerStrategy, () => BalancedFetchOptions>> =
 };
 const strategyNames = Object.keys(strategies) as WorkerStrategy[];
 
-/** With the workers' `workMs`, four requests are in flight. Strategies that count them need several. */
+/**
+ * A request takes 100 ms (`workMs`), so this interval keeps four requests in flight. Strategies that compare the
+ * workers' requests in flight, such as `least-request`, need several at a time.
+ */
 const requestIntervalMs = 25;
-/** Number of recent requests whose distribution is reported: those of three seconds. */
+/** Number of recent requests whose distribution is reported. At `requestIntervalMs`, they cover three seconds. */
 const recentRequests = 120;
 const requestTimeoutMs = 10_000;
 const weightMax = 100;
 
-/** The requests, from the first {@link WorkerTraffic.update} to {@link WorkerTraffic.stop}. */
+/** Sends requests from the first call of {@link WorkerTraffic.update} until {@link WorkerTraffic.stop}. */
 export class WorkerTraffic {
   /** Number of requests that no worker has answered. */
   failures = 0;
@@ -92,7 +95,10 @@ export class WorkerTraffic {
     return { requests: answers.length, latencyMs: Math.round(totalMs / answers.length) };
   }
 
-  /** Returns the balancer's reason for a worker's traffic. After a restart, that is the reason of its newest address. */
+  /**
+   * Returns the balancer's explanation of how much traffic a worker gets. A restarted worker can be registered under
+   * several addresses, in which case the one that the balancer added last is used.
+   */
   reasonOf(id: string): string | undefined {
     const origins = this.#addresses.filter((each) => each.id === id).map(({ url }) => new URL(url).origin);
     const servers = this.#fetch.balancer.status().filter(({ endpoint }) => origins.includes(endpoint.origin));

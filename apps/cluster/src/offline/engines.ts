@@ -1,4 +1,4 @@
-/** Both consensus engines, for the commands that work with the data of either. */
+/** Loads both consensus engines, because the offline commands may get data that either of them has written. */
 import { loadEngine } from '@synod/node/internal';
 
 /** The engines by their kind. */

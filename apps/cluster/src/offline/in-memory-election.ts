@@ -1,7 +1,8 @@
 /**
- * Determines the committed log of a stopped cluster from its disks. The consensus engines are started in memory from
- * the contents of the disks. They exchange messages and elect a leader, which then answers a linearizable read. This
- * avoids a second implementation of the commit rules. Nothing is written to the disks.
+ * Determines the committed log of a stopped cluster from its disks, without writing to them. Instead of implementing
+ * the commit rules a second time, it starts the real consensus engines in memory from the disks' contents. If they
+ * form a majority, they elect a leader, which then confirms a linearizable read. The log up to the index of that read
+ * is committed, and contains every acknowledged write.
  */
 import type {
   ConsensusEngine,
@@ -41,8 +42,8 @@ export function findCommittedLog<Message extends EngineMessage>(
   const nodes = engines.map((engine) => new Participant(engine));
   const execute = () => nodes.flatMap((node) => node.execute());
   for (let ticks = 0; mayElect && ticks < ticksMax; ticks++) {
-    // The log may come from any node that has applied all entries up to the read barrier, provided that its snapshot
-    // is on its own disk.
+    // `barrier` is the index of the leader's linearizable read. Take the log from a node that has applied that index.
+    // Skip nodes that received a snapshot during this run (`isForeign`), because its data is not on their disks.
     const barrier = nodes.find((node) => node.barrier !== undefined)?.barrier ?? Number.POSITIVE_INFINITY;
     const witness = nodes.find((node) => !node.isForeign && node.appliedIndex >= barrier);
     if (witness !== undefined) return witness.committed(true);
@@ -66,7 +67,7 @@ export function findCommittedLog<Message extends EngineMessage>(
  */
 class Participant<Message extends EngineMessage> {
   readonly engine: ConsensusEngine<Message>;
-  /** Messages of the current turn. */
+  /** Outgoing messages that the current call of `execute` has collected. */
   readonly #sent: Message[] = [];
   #snapshot: SnapshotMeta | undefined;
   #entries: Entry[] = [];
@@ -75,7 +76,7 @@ class Participant<Message extends EngineMessage> {
   #started = false;
   appliedIndex: LogIndex = 0;
   #isAsking = false;
-  /** Read barrier for the read on this node. This index covers every write that was acknowledged earlier. */
+  /** The read index, once this node's linearizable read is confirmed. No acknowledged write has a higher index. */
   barrier: LogIndex | undefined;
 
   constructor(engine: ConsensusEngine<Message>) {

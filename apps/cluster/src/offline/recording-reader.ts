@@ -1,4 +1,7 @@
-/** Loads recordings from files, replays them, and describes the results. */
+/**
+ * Loads recordings from files, replays them, and describes the results. A recording contains the inputs (steps) of a
+ * node's consensus engine. A run is a series of consecutive steps, without a restart or a gap.
+ */
 
 import * as fs from 'node:fs';
 import * as path from 'node:path';
@@ -20,9 +23,9 @@ import { engineChoices } from './engines.js';
 
 /** Selects the lines of a report. */
 export interface LineSelection {
-  /** Returns whether to include the engine events of a type. The type `note` stands for the lines of the node's log. */
+  /** Returns whether to include engine events of a type. The type `note` selects the messages that the node logged. */
   readonly includes: (type: string) => boolean;
-  /** Range of steps whose input and resulting fingerprint are included. */
+  /** Range of steps to list individually, each with its input and the fingerprint of the engine's state after it. */
   readonly steps?: readonly [first: number, last: number] | undefined;
 }
 
@@ -36,7 +39,7 @@ export interface ReplayReport {
   readonly comparedIndexes: number;
   /** Parts of the files that could not be read. */
   readonly skipped: readonly SkippedBytes[];
-  /** The names that the nodes have recorded. The other fields contain ids. */
+  /** The member names found in the recordings, for display. The other fields identify nodes by id. */
   readonly names: MemberNames;
 }
 
@@ -99,10 +102,10 @@ export function replayRecordings(files: Iterable<Uint8Array>, selection: LineSel
   };
 }
 
-/** Returns the names that the members of `synod etcd` have recorded. */
+/** Returns the member names that `synod etcd` nodes have written into their recordings as notes. */
 export function namesIn(runs: readonly RecordedRun[]): MemberNames {
   const notes: string[] = [];
-  // Only such members have hexadecimal ids, so other recordings need not be decoded.
+  // Members of `synod etcd` have ids of 16 hexadecimal digits. Other nodes record no names, so skip their runs.
   for (const run of runs.filter(({ node }) => /^[0-9a-f]{16}$/.test(node)))
     for (const record of run.records(engineChoices[run.engine].codec))
       if (record.type === 'note' && record.text.startsWith(namesNote)) notes.push(record.text);
@@ -160,7 +163,7 @@ export function describeRun(run: RecordedRun & ReplayedRun, runs: readonly Recor
   return `${name}: steps ${firstStep} to ${lastStep} match; fingerprints compared: ${checks}, last ${fingerprint ?? 'none'}; ${ended}`;
 }
 
-/** Explains why a run has no end record. That is normal for a node's last run in a download. */
+/** Explains why a run has no end record. For example, the last run has none if it was downloaded from a live node. */
 function describeOpenEnd({ node, run }: RecordedRun, next: RecordedRun | undefined): string {
   if (next?.node !== node) return 'the node was still running at the last recorded step';
   return next.run === run ? 'a gap follows' : 'the node was killed, or later steps are missing';

@@ -11,7 +11,10 @@ export function describeStore(machine: KvStateMachine): string {
   return `revision ${revision}, ${formatAmount(keys, 'key')}, ${formatAmount(leases, 'lease')}`;
 }
 
-/** Verifies a backup by restoring the store in memory. A node with the same state reports `hash` in its status. */
+/**
+ * Verifies a backup by restoring the store in memory. The returned `hash` equals the hash in the status of a node that
+ * has the same state.
+ */
 export async function verifyBackupFile(file: string): Promise<BackupSummary & { readonly hash: string }> {
   const { machine, ...summary } = await loadBackup(file);
   return { ...summary, hash: machine.hash() };

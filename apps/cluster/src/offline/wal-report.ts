@@ -156,7 +156,7 @@ function shownEntries(entries: readonly Entry[], { from = 0 }: DumpFilter): read
 /**
  * Formats a hard state as text.
  *
- * @param bytes - The encoded hard state. The records of the two engines begin with different bytes.
+ * @param bytes - The hard state of Raft or Paxos. Their encodings begin differently, so the wrong decoder throws.
  */
 function formatHardState(bytes: Uint8Array): string {
   try {

@@ -3,7 +3,10 @@ import type { ClientPortSecurity } from '@synod/etcd-server/internal/http';
 import { type FileSource, readFiles, type TlsMaterial } from '@synod/node/internal';
 import { readSecurityFile, readTlsFiles, readTokens } from './security-files.js';
 
-/** The options that name certificates and tokens. `cert`, `key` and `tokenFile` are those of a client or a client port. */
+/**
+ * The options that name certificate and token files. `cert`, `key` and `tokenFile` are a command's credentials when it
+ * acts as a client. In a server command, they also secure the port on which the server accepts clients.
+ */
 export const securityFileFlags = [
   ...(['peerCert', 'peerKey', 'peerCa', 'peerTokenFile', 'clientCa'] as const),
   ...(['cacert', 'cert', 'key', 'tokenFile'] as const),
@@ -16,7 +19,7 @@ export type SecurityFlags = Partial<Record<(typeof securityFileFlags)[number], s
  * TLS and token settings for connections between nodes. Outgoing connections use the first token.
  */
 export interface PeerSecurity extends Omit<ClientPortSecurity, 'hosts'> {
-  /** Whether a peer's certificate must name its node id. Otherwise it must name its host, and the `policy` applies. */
+  /** Whether a peer's certificate must name its node id. If not, it must name the peer's host and satisfy `policy`. */
   readonly namesIds?: boolean;
   /** Whether to skip certificate verification. Set when each node has generated its own certificate. */
   readonly isUnverified?: boolean;

@@ -30,7 +30,8 @@ export function App() {
   const [state, dispatch] = useReducer(reduce, initialState);
   const isPolled = state.cluster !== undefined;
   useEffect(() => pollCluster(dispatch), []);
-  // The descriptions of events depend on the engine, which the first poll returns.
+  // Subscribe to events only after the first poll, because their wording depends on whether the cluster runs Raft or
+  // Paxos, and the poll reports which.
   useEffect(() => (isPolled ? followEvents(dispatch) : undefined), [isPolled]);
 
   return (
@@ -50,7 +51,10 @@ export function App() {
   );
 }
 
-/** Shows a message instead of its children if they fail on a document, as from a node of another release. */
+/**
+ * Shows an error message if rendering the children throws, for example on the status of a node that runs another
+ * release. Tries again whenever `state` changes.
+ */
 function ErrorBoundary({ state, children }: RenderableProps<{ readonly state: DashboardState }>) {
   const [error, reset] = useErrorBoundary();
   useEffect(() => void (error && reset()), [state]);
@@ -130,7 +134,7 @@ function Nodes({ state, cluster, control }: PanelsProperties & { readonly contro
   );
 }
 
-/** Tells a visitor of the demo what the nodes consist of. */
+/** Tells a visitor of the demo which Synod packages the nodes are built from. */
 function NodePackages({ engine }: { readonly engine: string }) {
   const other = engine === 'paxos' ? 'raft' : 'paxos';
   return (

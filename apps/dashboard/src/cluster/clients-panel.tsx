@@ -212,7 +212,7 @@ function newRound(): Round {
   };
 }
 
-/** The history was linearizable before the last response, so that response shows the violation. */
+/** Describes a violation. It blames the newest response (`last`), because earlier checks found no violation. */
 function describeViolation(key: string, last: KeyValueResult): string {
   if (last.type === 'problem')
     return `A write of ${key} was reported to have had no effect, but its value was read.`;

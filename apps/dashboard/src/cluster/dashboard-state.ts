@@ -28,7 +28,10 @@ export type Link =
 /** State of the page. */
 export interface DashboardState {
   readonly cluster: ClusterDocument | undefined;
-  /** The last known kind of store, so that its panels keep their state while all nodes restart. */
+  /**
+   * Whether and how the nodes provide a key-value store. The last known value is kept while all nodes restart, so that
+   * the store's panels stay mounted and keep their state.
+   */
   readonly store: StoreKind;
   /** Reason why the gateway does not respond; `undefined` while it responds. */
   readonly problem: string | undefined;
@@ -46,7 +49,7 @@ export interface DashboardState {
 interface Poll {
   readonly view: ClusterDocument;
   readonly diagnosis?: ExplainDocument | undefined;
-  /** The new samples. */
+  /** The chart samples that the gateway has taken since the previous poll. */
   readonly samples: readonly SampleDocument[];
 }
 

@@ -98,7 +98,7 @@ function History({ url }: { readonly url: string }) {
   );
 }
 
-/** Content of the dialog for schedules, shares, and the holders and waiters of locks. */
+/** Content of the dialog for schedules, shares (work divided among processes), and locks with holders and waiters. */
 export function Jobs() {
   const jobs = usePolled<JobsDocument>('v1/jobs');
   const column = (name: string) => [
@@ -161,7 +161,10 @@ function PolledTable<Row extends Partial<KeyRow & { id: string }>>({
   );
 }
 
-/** The changes so far, newest first. `hasGaps` is set if some arrived too fast or were compacted. */
+/**
+ * The changes collected so far, newest first. `hasGaps` is set if some were missed, because they did not fit into one
+ * response or were already compacted.
+ */
 type CollectedChanges = Pick<ChangesDocument, 'changes' | 'next'> & {
   readonly hasGaps: boolean;
   readonly more?: false;

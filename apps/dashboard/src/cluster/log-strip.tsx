@@ -18,7 +18,7 @@ export type EntryState = 'applied' | 'committed' | 'appended' | 'in-snapshot' | 
 const windowEntries = 48;
 const cellWidth = 10;
 
-/** Returns the range of the newest entries of any log. */
+/** Returns the range that all strips show: `windowEntries` indexes that include the end of the longest log. */
 export function logWindowOf(statuses: readonly (EngineStatus | undefined)[]): LogWindow {
   const lastIndex = Math.max(0, ...statuses.map((status) => status?.lastIndex ?? 0));
   const to = Math.max(lastIndex, windowEntries);

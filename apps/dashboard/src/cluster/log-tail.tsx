@@ -6,7 +6,7 @@ import { mayRead } from '../gateway/cluster-view.js';
 import type { ClusterDocument, LogDocument, LogEntryDocument } from '../gateway/documents.js';
 import { read, usePolled } from '../gateway/polling.js';
 
-/** Short, because a request to a paused node would hold one of the browser's six connections. */
+/** The timeout is short, because a request to a paused node blocks one of the browser's six connections per host. */
 const timeoutMs = 1000;
 
 const columns: Columns<LogEntryDocument> = {

@@ -27,7 +27,7 @@ const actionsByRole: Readonly<Record<Role, readonly Action[]>> = {
 };
 const labels = { transfer: 'Make leader', promote: 'Promote', replace: 'Replace', remove: 'Remove' } as const;
 
-/** Button that opens the dialog. A change continues when the dialog is closed. */
+/** Button that opens the dialog. A membership change in progress continues even if the user closes the dialog. */
 export function MembersButton({ cluster }: { readonly cluster: ClusterDocument }) {
   return (
     <DialogButton label="Members…" title="Members">
@@ -40,7 +40,7 @@ type MembersProperties = ChangeControl & { readonly cluster: ClusterDocument };
 
 function PolledMembers(properties: MembersProperties) {
   const { body, problem } = usePolled<MembersDocument>('v1/members');
-  // A poll may have started before the last change.
+  // Both the poll and the last membership change return a member list. Show the newer list.
   const changed = properties.progress?.view;
   const view = changed !== undefined && changed.index > (body?.index ?? 0) ? changed : body;
   return (
@@ -233,7 +233,7 @@ interface Progress {
 
 interface ChangeControl {
   readonly progress: Progress | undefined;
-  /** Makes a change, unless the members have changed since `index`. */
+  /** Requests a change. Except for a transfer, it is refused if the members have changed since log index `index`. */
   readonly change: (change: MemberChange, index: number) => Promise<void>;
   /** Stops waiting for a new voter to catch up, once the current request has finished. */
   readonly stopWaiting: () => void;
@@ -246,7 +246,7 @@ function useChange(): ChangeControl {
   async function change(request: MemberChange, index: number): Promise<void> {
     isStopped.current = false;
     setProgress({ state: 'sent', text: 'The change is in progress…' });
-    // The request is repeated while a new voter catches up.
+    // Repeat the request while the change is incomplete (`waitsFor`), for example while a new voter catches up.
     let sent = await sendChange(request, index);
     while (sent.type === 'response' && sent.body.waitsFor !== undefined) {
       if (isStopped.current)
@@ -290,7 +290,7 @@ type MemberChange =
   | { readonly type: 'replace'; readonly id: string; readonly by: string }
   | { readonly type: 'promote' | 'remove' | 'transfer'; readonly id: string };
 
-/** The change is refused if the members have changed since the log index `ifIndex`. */
+/** Sends a change. Except for a transfer, it is refused if the members have changed since the log index `ifIndex`. */
 function sendChange(change: MemberChange, ifIndex: number): ReturnType<typeof send<MembersDocument>> {
   const id = encodeURIComponent(change.type === 'replace' ? change.by : change.id);
   const put = (fields: object) =>

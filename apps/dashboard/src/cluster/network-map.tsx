@@ -25,7 +25,7 @@ interface Point {
 
 type Place = Point & { readonly node: NodeViewDocument };
 
-/** Left edge of the partitioned side, in percent. */
+/** Left edge of the area that shows the partitioned nodes, in percent of the map's width. */
 const boundary = 72;
 const dragPixelsMin = 5;
 

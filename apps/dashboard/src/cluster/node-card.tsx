@@ -97,7 +97,7 @@ function explain(node: NodeViewDocument, findings: readonly Finding[]): string {
   const diverged = findings.find(({ code }) => code === 'STATE_DIVERGED');
   if (diverged !== undefined) return `${diverged.cause} ${diverged.next}`;
   if (!node.reachable && node.process?.state === 'stopped') {
-    // The first line has the error and the advice. Causes or a stack trace follow it.
+    // Show only the first line, which has the error and the advice. The rest lists causes or a stack trace.
     return sentence(node.process.exit?.message.split('\n')[0] ?? 'its process has ended');
   }
   if (!node.reachable && node.process?.state === 'starting')
@@ -105,7 +105,7 @@ function explain(node: NodeViewDocument, findings: readonly Finding[]): string {
   if (!node.reachable) return sentence(node.reason ?? 'it does not respond');
   const { state, replica, engine } = node.status ?? {};
   if (state !== 'running') return sentence(node.reason ?? 'it is not part of the cluster yet');
-  // The replica's explanation adds what the engine cannot know, such as a full disk.
+  // Prefer `replica.explanation`: it also covers problems outside of the consensus engine, such as a full disk.
   return sentence(String(replica?.explanation ?? engine?.explanation ?? 'no details available'));
 }
 

@@ -1,6 +1,7 @@
 /**
- * Panel with the workers of the demo: the registry, the leader, the schedule, the balancing strategy, and the parts,
- * requests and results of each worker.
+ * Panel with the workers, the processes of the example application in `synod demo`. It shows their service registry,
+ * leader, cron job and load balancing strategy. For each worker, it shows the number of work items that the worker
+ * owns, its share of the requests, and the results that it has sent back.
  */
 import { Button } from '../components/button.js';
 import { Panel } from '../components/containers.js';
@@ -22,7 +23,7 @@ interface WorkersProperties {
 }
 
 interface RegistryProperties extends WorkersProperties {
-  /** Whether the store cannot be read, so that the registry is only the last known one. */
+  /** Whether the store cannot be read at present. The workers' registrations are then labelled "last known". */
   readonly isOutdated: boolean;
 }
 
@@ -148,14 +149,14 @@ function Worker({
   );
 }
 
-/** The weight and the slowness of a worker. Slowness is a fault, so "Heal all" ends it. */
+/** Controls for a worker's weight and added delay. The delay is injected as a fault, so "Heal all" removes it. */
 function WorkerSettings({
   id,
   document: { balancing },
   control,
 }: WorkersProperties & { readonly id: string }) {
   const weight = balancing.weights[id] ?? 1;
-  // The demo refuses to set the last weight to 0.
+  // Offer the weight 0 only if another worker has a positive weight, because the demo refuses to set all weights to 0.
   const hasOthers = Object.entries(balancing.weights).some(([other, value]) => other !== id && value > 0);
   const allowed = weights.filter((value) => value > 0 || hasOthers);
   const slowness = control.active.find(({ type, nodes }) => type === 'slow-worker' && nodes.includes(id));
@@ -190,12 +191,12 @@ function WorkerSettings({
   );
 }
 
-/** Adds a value that was set through the REST interface to the usual choices. */
+/** Returns the sorted `choices` plus the current `value`, since the REST interface can set values outside the list. */
 function including(choices: readonly number[], value: number): readonly number[] {
   return [...new Set([...choices, value])].sort((left, right) => left - right);
 }
 
-/** The counts of all workers. They are also the legend of the workers' packets. */
+/** Shows the result and packet counts, summed over all workers. The list is also the legend for the packet colours. */
 function Results({ document: { workers }, control }: WorkersProperties) {
   const total = (name: Exclude<keyof ResultsDocument, 'recent'>) =>
     formatCount(workers.reduce((sum, { results }) => sum + results[name], 0));

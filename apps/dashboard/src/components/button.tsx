@@ -6,8 +6,8 @@ type ButtonProperties = Omit<ComponentProps<'button'>, 'disabled' | 'role'> & {
 };
 
 /**
- * A button that ignores presses, and submits no form, while it `isDisabled`. Use it instead of the attribute `disabled`,
- * with which the browser takes the focus away.
+ * A button that ignores presses and submits no form while `isDisabled` is set. Use it instead of the `disabled`
+ * attribute, which makes the browser take the focus away from the button.
  */
 export function Button({ isDisabled, onClick, ...attributes }: ButtonProperties) {
   return (

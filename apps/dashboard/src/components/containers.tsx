@@ -7,7 +7,7 @@ interface PanelProperties {
   /** Gives the panel the class `is-NAME`, and its heading the id `NAME-title`. */
   readonly name: string;
   readonly title: string;
-  /** The package whose work the panel shows, without `@synod/`. */
+  /** The Synod package that the panel demonstrates, without `@synod/`. It is shown beside the title. */
   readonly packageName?: string;
   /** Text or a control beside the title. */
   readonly note?: ComponentChildren;
@@ -61,7 +61,7 @@ export function Table<Row>({ rows, columns, keyOf }: TableProperties<Row>) {
   );
 }
 
-/** A row of figures, each below its name. */
+/** A row of labelled values. Each value is shown below its label. */
 export function Figures({ values }: { readonly values: Readonly<Record<string, string>> }) {
   return (
     <dl class="figures">
@@ -94,7 +94,7 @@ export function DialogButton({ label, title, children }: RenderableProps<{ label
 
 interface ModalDialogProperties {
   readonly title: string;
-  /** Label of the button that closes the dialog. It has the focus at first. */
+  /** Label of the button that closes the dialog. This button has the focus when the dialog opens. */
   readonly closeLabel: string;
   readonly onClose: () => void;
   readonly children: ComponentChildren;

@@ -12,7 +12,7 @@ interface TextFieldProperties extends FieldProperties<string> {
   readonly placeholder?: string;
   readonly required?: boolean;
   readonly maxLength?: number;
-  /** Why the form must not be submitted with this value; empty if it may. */
+  /** Validation message that prevents the form from being submitted; empty if the value is valid. */
   readonly validity?: string;
 }
 
@@ -33,7 +33,7 @@ export function TextField({ label, state: [value, setValue], validity = '', ...i
   );
 }
 
-/** A checkbox. Its hint appears under the pointer. */
+/** A checkbox. `hint` is shown as a tooltip. */
 export function Checkbox({
   label,
   hint,
@@ -53,7 +53,7 @@ interface SelectProperties<Value> extends FieldProperties<Value> {
   readonly disabled?: boolean;
 }
 
-/** A choice between values. Its label is for screen readers. */
+/** A drop-down list. `label` is not visible, and is only read by screen readers. */
 export function Select<Value>({
   label,
   state,
@@ -78,7 +78,7 @@ export function Select<Value>({
   );
 }
 
-/** A choice between numbers in ascending order, with its label and its value above it. */
+/** A slider over the numbers in `options`, which must be ascending. The label and the value are shown above it. */
 export function Slider({
   label,
   state: [value, setValue],

@@ -1,12 +1,12 @@
 /**
- * Marks for the roles of nodes, for verdicts and for packages. The shapes differ, so that they can be distinguished
- * without colour.
+ * Icons (marks) for the roles of nodes and for verdicts such as "Healthy", and labels with package names. The icons
+ * differ in shape, so that they can be distinguished without colour.
  */
 
 import type { Role } from '@synod/core';
 import type { ActiveFault, Finding, NodeViewDocument } from '../gateway/documents.js';
 
-/** Role of a node, or the state of a node that does not take part. */
+/** The consensus role of a node, or the reason why no role can be shown. */
 export type DisplayedState = Role | 'starting' | 'failed' | 'down' | 'paused' | 'silent' | 'unknown';
 
 /** Label for each role or state. */
@@ -81,7 +81,7 @@ function shapeOf(displayedState: DisplayedState) {
   }
 }
 
-/** Names the package whose work a panel shows. */
+/** Label with the name of the Synod package that a panel demonstrates. */
 export function PackageName({ name }: { readonly name: string }) {
   return <code class="package">@synod/{name}</code>;
 }

@@ -17,7 +17,7 @@ interface TimeChartProperties {
   readonly isSimulated?: boolean;
 }
 
-/** Whether the colours are dark, on a page that does not follow the system's colour scheme. */
+/** Whether the charts use dark colours. A page with its own theme switch sets this. Default: the system's setting. */
 export const DarkScheme = createContext<boolean | undefined>(undefined);
 
 const dashes = [[], [6, 3], [2, 2], [8, 2, 2, 2]];
@@ -36,7 +36,7 @@ export function TimeChart(properties: TimeChartProperties) {
   const isDark = useDarkScheme();
   const data: uPlot.AlignedData = [seconds, ...lines.map(({ points }) => points)];
 
-  // Creates the chart again when its options change. These include the colours.
+  // Recreate the chart when its options change. The colours are options too, so `isDark` is a dependency.
   useEffect(() => {
     const element = holder.current;
     if (element === null) return;
@@ -139,7 +139,7 @@ function chartOptions(
   };
 }
 
-/** A point without neighbours is on no line, so it needs a dot. */
+/** Returns the indexes of the points with no value on either side. No line reaches them, so they are drawn as dots. */
 function isolatedPoints({ data }: uPlot, line: number): number[] {
   const has = (at: number): boolean => typeof data[line]?.[at] === 'number';
   return [...data[0].keys()].filter((at) => has(at) && !has(at - 1) && !has(at + 1));

@@ -1,6 +1,6 @@
-/** A balancer's reason for the traffic of a server. */
+/** Shows a load balancer's explanation of how much traffic a server gets. */
 
-/** The sentence, in a box of fixed size, so that a change of it moves nothing. */
+/** Shows `text` in a box of fixed size, so that the layout does not shift when the text changes. */
 export function TrafficReason({ text }: { readonly text: string | undefined }) {
   return (
     <span class="panel-note traffic-reason" title={text}>

@@ -1,7 +1,9 @@
 /**
- * Describes events in words. Events of engines are described here, because the playground and the viewer of recordings
- * run engines without a server. For most other events, the gateway sends the line of the node's log. Events that occur
- * with every write have no description: the log and the chart show them.
+ * Describes events in words, for the dashboard's timeline. Many events arrive from the gateway with the node's log
+ * message, which serves as their text. Events of the consensus engines get their texts here, because the playground and
+ * the recording viewer run engines in the browser, without a gateway.
+ *
+ * Events that occur with every write have no description, because the log panel and the charts already show writes.
  */
 import type { EngineEvent, EngineKind, LogPosition } from '@synod/core';
 import { formatTerm } from '../formatting.js';
@@ -31,7 +33,7 @@ export interface Sentence {
   readonly severity: 'notice' | 'warning' | 'info';
 }
 
-/** Events of the gateway, and events of a node that its log leaves out. */
+/** The other events that this file handles: those of the gateway, and some node events from outside the engine. */
 type OtherEvent =
   | { readonly type: 'nodeHealthy'; readonly peer: string }
   | { readonly type: 'nodeUnhealthy'; readonly peer: string; readonly reason: string }
@@ -56,7 +58,7 @@ type EventOf<Type extends KnownEvent['type']> = Extract<KnownEvent, { type: Type
 interface Context {
   /** The node that reported the event. */
   readonly node: string;
-  /** The term of the event in words. */
+  /** The event's formatted term, such as `term 5` or `ballot 3.1`. */
   readonly term: string;
   readonly engine: EngineKind | undefined;
 }
@@ -121,14 +123,14 @@ const descriptions: { readonly [Type in KnownEvent['type']]: Describe<EventOf<Ty
   transferEnded: ({ to, stillLeads, reason }) =>
     stillLeads ? warning('leadership', `could not transfer leadership to ${to}: ${reason}`) : undefined,
 
-  // The storage reports the snapshot file with an event of the same name. Only the runtime's event has a position.
+  // Both the storage and the node emit `snapshotSaved`. Show only the node's event, which is the one that has `at`.
   snapshotSaved: ({ at }) => at && info('snapshots', `saves a snapshot through index ${at.index}`, 'save'),
   snapshotSendEnded: ({ peer, delivered, reason }) =>
     delivered
       ? info('snapshots', `has sent its snapshot to ${peer}`)
       : warning('snapshots', `could not send its snapshot to ${peer}: ${reason}`),
   payloadDropped: ({ peer, reason }) => warning('log', `drops a message from ${peer}: ${reason}`),
-  // The node's card and the findings already show this information.
+  // The dashboard already shows why a node is waiting, on the node's card and in the diagnosis at the top.
   waiting: ignored,
 
   nodeHealthy: ({ peer }) => ({ about: peer, ...notice('nodes', 'is reachable from the gateway') }),
@@ -146,7 +148,7 @@ const descriptions: { readonly [Type in KnownEvent['type']]: Describe<EventOf<Ty
   faultHealed: ({ message }) => notice('nodes', `heals a fault: ${message}`),
 };
 
-/** An event, with the line of the node's log if the gateway has added one. */
+/** An event. The gateway may have added `line`, the message that the node logs for the event. */
 interface ReportedEvent {
   readonly type: string;
   readonly term?: number;
@@ -171,7 +173,7 @@ export function describeEvent(
 function describeRole({ from, to, reason }: EventOf<'roleChanged'>, { term }: Context): Sentence | undefined {
   if (to === 'leader') return notice('leadership', `becomes leader of ${term}: ${reason}`);
   if (from === 'leader') return notice('leadership', `steps down in ${term}: ${reason}`);
-  // Other events report that the node starts a campaign, and which leader it follows afterwards.
+  // Becoming a candidate or a follower needs no line, because `campaignStarted` and `leaderChanged` already report it.
   return to === 'learner' ? info('nodes', `becomes a learner, without a vote: ${reason}`) : undefined;
 }
 
@@ -180,7 +182,10 @@ function describeLeader({ leader }: EventOf<'leaderChanged'>, { node, term }: Co
   return leader === node ? undefined : info('leadership', `follows ${leader} in ${term}`, 'follow');
 }
 
-/** Returns a function that creates sentences. Its `pluralVerb` replaces the first word in the plural form. */
+/**
+ * Returns a function that creates sentences of one severity. If it is given a `pluralVerb`, it builds `pluralText` by
+ * replacing the first word of `text`: "follows n2" becomes "follow n2".
+ */
 function sentenceOf(severity: Sentence['severity']) {
   return (topic: Topic, text: string, pluralVerb?: string): Sentence => ({
     topic,

@@ -53,7 +53,7 @@ export function EventTimeline({ items, isStreamed }: EventTimelineProperties) {
 
 function EventLine({ item }: { readonly item: TimelineItem }) {
   const { sentence, timeMs, nodes, count } = item;
-  // Most lines do not change between two redraws.
+  // Memoize the line, because most lines do not change between two redraws.
   return useMemo(
     () => (
       <li class={`event is-${sentence.severity} on-${sentence.topic}`}>

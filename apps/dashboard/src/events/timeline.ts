@@ -15,7 +15,7 @@ export interface TimelineItem {
   /** Nodes that reported the event, in the order of their reports. */
   readonly nodes: readonly string[];
   readonly sentence: Sentence;
-  /** The text without its numbers and its reason. */
+  /** The text without its numbers and without the reason after the colon. Similar events have the same `kind`. */
   readonly kind: string;
 }
 
@@ -26,8 +26,8 @@ const combineWithinMs = 5000;
 const repeatWithinMs = 90_000;
 
 /**
- * Adds an event. If it is already in the timeline, nothing changes: a stream repeats its newest events after an
- * interruption.
+ * Returns the timeline with an event added. An event that is already in the timeline is ignored, because the event
+ * stream sends its newest events again after an interruption.
  *
  * @param items - The current timeline; not modified.
  */
@@ -71,8 +71,8 @@ function insert(
 }
 
 /**
- * Selects the line to remove from a full timeline. Simply removing the oldest line would let repeated consequences push
- * their cause out of the list.
+ * Selects the line to remove from a full timeline: the oldest line of the most frequent `kind`. If the oldest of all
+ * lines were removed, a flood of similar events, such as failed elections, would push out the event that caused them.
  */
 function oldestOfCommonestKind(items: readonly TimelineItem[]): TimelineItem | undefined {
   const counts = new Map<string, number>();

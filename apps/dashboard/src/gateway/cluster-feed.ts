@@ -1,6 +1,6 @@
 /**
- * Reads the state of the cluster: polls the gateway twice per second, receives its event stream, and reports both as
- * actions. Polling does not depend on the stream, so the page still works without it.
+ * Reads the state of the cluster: polls the gateway twice per second, and receives its event stream. Both are
+ * dispatched as actions to the page's reducer. The page still works without the stream, because polling is independent.
  */
 
 import type { DashboardAction } from '../cluster/dashboard-state.js';
@@ -18,7 +18,7 @@ const skippedPollsMax = 10;
 const batchMs = 250;
 const streamRetryMs = 1000;
 
-/** Polls the cluster, its diagnosis and its samples. Returns a function that stops. */
+/** Polls the cluster's state, diagnosis and chart samples. Returns a function that stops the polling. */
 export function pollCluster(dispatch: Dispatch): () => void {
   const stopping = new AbortController();
   let skippedPolls = 0;
@@ -31,8 +31,8 @@ export function pollCluster(dispatch: Dispatch): () => void {
       `v1/cluster/samples?since=${sinceMs}`,
       pollTimeoutMs,
     );
-    // An update can resize the banner or the cards. If that moves a pressed button away from the pointer, the browser
-    // fires no click on it.
+    // Skip up to `skippedPollsMax` updates while the user holds a button down. An update can change the layout and move
+    // the button away from the pointer, and the browser would then fire no click on it.
     if (document.querySelector(':is(button, summary):active') && skippedPolls++ < skippedPollsMax) return;
     skippedPolls = 0;
     const samples = recent.body?.samples ?? [];
@@ -45,7 +45,7 @@ export function pollCluster(dispatch: Dispatch): () => void {
   return () => stopping.abort();
 }
 
-/** Follows the events of the cluster, and reconnects after a failure or a login. Returns a function that stops. */
+/** Subscribes to the cluster's events, and reconnects after a failure or a login. Returns an unsubscribe function. */
 export function followEvents(dispatch: Dispatch): () => void {
   const stopping = new AbortController();
   const batch = new EventBatch();
@@ -107,7 +107,7 @@ export class EventBatch {
     if (sentence === undefined || (this.#types.size === typesMax && !this.#types.has(type))) return;
     const events = this.#types.get(type) ?? new Map<string, CountedEvent>();
     const key = `${sentence.about ?? event.node} ${sentence.text}`;
-    // A node reports a frequent event once a minute, with the number of its repeats.
+    // One report can stand for many events: a node reports a frequent event once a minute, with a count in `repeats`.
     const count = (events.get(key)?.count ?? 0) + Number(repeats ?? 1);
     events.delete(key);
     this.#types.set(type, events.set(key, { event, count }));

@@ -8,7 +8,7 @@ import type { ErrorDocument } from './documents.js';
 /** Result of a request for a key. */
 export type KeyValueResult = KeyValueAnswer | RequestProblem;
 
-/** The operation succeeded, or its key is `missing`. That is a result, not an error. */
+/** Result of an operation that succeeded (`done`) or did not find its key (`missing`), which is not an error. */
 export interface KeyValueAnswer extends Partial<Pick<KeyDocument, 'revision' | 'modRevision' | 'deleted'>> {
   readonly type: 'done' | 'missing';
   readonly operation: Operation;
@@ -82,7 +82,7 @@ export async function send<Document>(
   timeoutMs = requestTimeoutMs,
 ): Promise<SuccessfulResponse<Document> | RequestProblem> {
   const startedMs = performance.now();
-  // Unless an error states its effect, assume `none` only for a read.
+  // `effect` says whether a failed request may have changed anything. An error response can override this default.
   const effect = (init.method ?? 'GET') === 'GET' ? 'none' : 'unknown';
   try {
     const response = await fetchAsUser(url, { ...init, signal: AbortSignal.timeout(timeoutMs) });
@@ -110,7 +110,7 @@ export function fetchAsUser(url: string, init: RequestInit): Promise<Response> {
   });
 }
 
-/** Reads the error of a response. One from etcd's API or from a proxy gets a code such as `HTTP_502`. */
+/** Reads the error of a response. Errors of etcd's API or a proxy have no Synod code, and get one like `HTTP_502`. */
 export async function errorOf(response: Response): Promise<Pick<RequestProblem, 'code' | 'message'>> {
   const body: Partial<ErrorDocument & { message: string }> | undefined = await response
     .json()

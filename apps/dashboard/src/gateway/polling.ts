@@ -11,7 +11,10 @@ export interface Polled<Body> {
 const pollMs = 1_000;
 const hiddenPollMs = 5_000;
 
-/** Polls a URL. `poll` replaces the plain request. It gets the previous body, unless the URL has changed. */
+/**
+ * Polls a URL while the component is mounted. Pass `poll` to replace the default GET request. `poll` receives the last
+ * body that was read for this URL, if there is one.
+ */
 export function usePolled<Body>(
   url: string,
   poll: (before?: Body) => Promise<Polled<Body>> = () => read(url),

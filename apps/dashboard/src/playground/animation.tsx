@@ -1,4 +1,4 @@
-/** Plays a model in simulated time, with buttons to pause it, skip ahead and start again. */
+/** Animates a simulation (the model) in simulated time, with buttons to pause it, skip ahead and start again. */
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { Select } from '../components/fields.js';
@@ -10,7 +10,7 @@ interface Model<Settings> {
   runUntil(ms: number): void;
 }
 
-/** A model that is playing. */
+/** The result of `useAnimation`: the running model and its controls. */
 interface Animation<Settings, Played> {
   readonly model: Played;
   /** Changes the settings from now on. */
@@ -19,17 +19,20 @@ interface Animation<Settings, Played> {
   readonly controls: ComponentChildren;
 }
 
-/** Time that the charts show. A model starts after this time, so that the first picture is complete. */
+/** Time span of the charts. A new model is fast-forwarded by this much, so the charts are full in the first frame. */
 export const chartSeconds = 10;
 
 const skipMs = 5000;
-/** A hidden page gets no animation frames. This limit keeps the model from making up for that time. */
+/**
+ * Maximum real time that one frame counts for. A hidden page gets no animation frames, so without this limit the model
+ * would simulate all the missed time at once when the page is shown again.
+ */
 const frameMsMax = 100;
 
 /**
  * Plays a model, and renders the component in each frame. Starts paused if the user prefers reduced motion.
  *
- * @param firstSpeed - Simulated time per real time.
+ * @param firstSpeed - Initial speed, in simulated seconds per real second.
  */
 export function useAnimation<Played extends Model<unknown>>(
   create: () => Played,
@@ -40,7 +43,7 @@ export function useAnimation<Played extends Model<unknown>>(
     model.runUntil(chartSeconds * 1000);
     return { model };
   }
-  // The model is mutable, so each change is announced by a new object around it.
+  // The model is mutated in place, so each change wraps it in a new object to make Preact render again.
   const [{ model }, setShown] = useState(start);
   const [isPlaying, setPlaying] = useState(allowsMotion);
   const [speed, setSpeed] = useState<number>(firstSpeed);
@@ -83,7 +86,7 @@ export function useAnimation<Played extends Model<unknown>>(
   };
 }
 
-/** Returns whether a picture may move before the user has asked for it. */
+/** Returns whether animations may start automatically, which is the case unless the user prefers reduced motion. */
 export function allowsMotion(): boolean {
   return !matchMedia('(prefers-reduced-motion: reduce)').matches;
 }

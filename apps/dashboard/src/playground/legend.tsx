@@ -1,7 +1,7 @@
 /** The legend of a drawing in the playground. */
 
 interface LegendProperties {
-  /** Maps each kind of mark, whose class is `is-KIND`, to its meaning. */
+  /** The label of each kind of mark. The key selects the mark's CSS class: `leader` is drawn with `is-leader`. */
   readonly labels: Readonly<Record<string, string>>;
   /** Text after the last mark. */
   readonly note?: string;

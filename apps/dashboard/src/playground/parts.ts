@@ -1,4 +1,4 @@
-/** The parts of the playground, and their addresses. They are the same in the dashboard and on the site. */
+/** The parts (tabs) of the playground and their URL fragments. The dashboard and the website use the same ones. */
 
 /** The title of each part, by the URL fragment that opens it. */
 export const partTitles = {

@@ -1,4 +1,4 @@
-/** The playground: runs the real packages in simulated time. Only the part that the URL names is running. */
+/** The playground runs Synod's real packages in simulated time. Only the tab that the URL selects is running. */
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { AckRetryPart } from './ack-retry/ack-retry-part.js';
 import { BalancingPart } from './balancing/balancing-part.js';

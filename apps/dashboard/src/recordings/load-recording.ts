@@ -1,4 +1,7 @@
-/** Replays the files of a recording into a trace, and finds where replicas or builds differ. */
+/**
+ * Replays recorded engine inputs to build a trace, the sequence of steps that the viewer shows. Also finds differences:
+ * places where replicas disagree, or where this build of the engine behaves differently than the recorded one.
+ */
 import { DecodeError, type EngineKind, InvalidArgumentError } from '@synod/core';
 import { groupByCluster, type RecordedRun, readRecording, replayRecords } from '@synod/core/recording';
 import { formatBytes, formatCount, formatLatency } from '../formatting.js';
@@ -13,13 +16,17 @@ export interface Recording {
   readonly trace: Trace;
   /** The step to show first. */
   readonly start: Step;
-  /** Differences in the whole recording, earliest first, each with its step if the trace contains it. */
+  /**
+   * The first difference of each kind in the whole recording, earliest first. `shown` is the step at which it appears.
+   * That can be `undefined`, because `trace` holds only a part of a long recording.
+   */
   readonly differences: readonly (Difference & { readonly shown: Step | undefined })[];
-  /** Numbers of comparisons between replicas. */
+  /** How many committed entries and state hashes were compared between replicas. */
   readonly compared: { readonly entries: number; readonly hashes: number };
   readonly warnings: readonly string[];
   /**
-   * The `untilUs` value that loads the preceding part of the recording; `undefined` if no earlier steps were left out.
+   * To load the steps before those in `trace`, pass this time to `loadRecording` as `untilUs`. It is `undefined` if no
+   * earlier steps were left out.
    */
   readonly earlierUs: number | undefined;
   readonly hasLater: boolean;
@@ -157,7 +164,7 @@ class BoundedLane implements Lane {
       this.removedUs = this.steps.splice(0, Math.ceil(this.#stepsMax / 10)).at(-1)?.atUs;
   }
 
-  /** Returns the step that contains a difference. Call it before the clock is shifted. */
+  /** Returns the step at which a difference appears. Call it before `mergeLanes`, which shifts the steps' times. */
   stepOf({ step, atUs }: Difference): Step | undefined {
     if (atUs <= (this.removedUs ?? -1)) return undefined;
     return this.steps.find((each) => each.atUs >= atUs && (each.recordedStep ?? 0) >= step);
@@ -187,7 +194,7 @@ function defaultStart({ marked, steps, byNode }: Trace): Step | undefined {
   );
 }
 
-// Reads the bytes of recordings from files or from the gateway.
+// The rest of this file reads recordings from local files, or downloads them from the cluster's HTTP gateway.
 
 /** The content of a file, and its name for error messages. */
 export interface RecordingFile {

@@ -13,13 +13,13 @@ export interface Lane {
   offsetUs: number;
 }
 
-/** All equal messages on one link, in the order of their steps. */
+/** The sends and receipts of messages with the same sender, receiver and content, each in the order of their steps. */
 interface EqualMessages {
   readonly sent: Flight[];
   readonly received: Flight[];
 }
 
-/** Assumed error of a clock after it was shifted. */
+/** How far two clocks are assumed to still differ after `alignClocks` has shifted them, in microseconds. */
 const shiftErrorUs = 2000;
 
 /**
@@ -58,7 +58,8 @@ function* groupMessages(
   return [...groups.values()];
 }
 
-// Computes the clock offsets with Bellman-Ford, using the shortest transit time on each link as the edge weight. Only
+// Shifts the clocks: if a message seems to arrive before it was sent, the receiver's clock is moved forward. That can
+// affect other links, so the process repeats (Bellman-Ford, with each link's shortest transit time as its weight). Only
 // messages with unique content are used, because identical messages cannot be paired reliably.
 function alignClocks(lanes: readonly Lane[], groups: readonly EqualMessages[]): void {
   const fastestUs = new Map<string, number>();
@@ -78,7 +79,8 @@ function alignClocks(lanes: readonly Lane[], groups: readonly EqualMessages[]): 
         );
     }
   }
-  // If clocks drift, no constant offsets fit all messages, and every round raises them all.
+  // If clocks drift, constant offsets may not fit all messages, so the loop above can raise every offset. Only their
+  // differences matter, so subtract the smallest offset from all of them.
   const commonUs = Math.min(...lanes.map(({ offsetUs }) => offsetUs));
   for (const lane of lanes) lane.offsetUs -= commonUs;
   for (const { steps, offsetUs } of lanes) for (const step of steps) step.atUs += offsetUs;

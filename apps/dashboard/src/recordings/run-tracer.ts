@@ -1,4 +1,7 @@
-/** Converts the replay of one recorded run to the steps of a trace. */
+/**
+ * Converts the replay of one recorded run to the steps that the viewer shows. A run is a continuous recording of one
+ * node's engine. A restart or a gap in the recording begins a new run.
+ */
 import {
   type ConsensusEngine,
   type Effects,
@@ -23,15 +26,15 @@ export interface TracerOutput {
   readonly addStep: (step: Step) => void;
 }
 
-/** Follows the replay of one run. */
+/** Receives the records of one run as they are replayed, and builds steps from them. */
 export class RunTracer {
   readonly #output: TracerOutput;
   readonly #builder = new StepBuilder();
   #last: { readonly engine: ConsensusEngine<Message>; readonly place: RecordedPlace } | undefined;
   #lastStep: Step | undefined;
-  /** The step that requested each pending save, by its sequence number. */
+  /** For each pending save (disk write), the step that requested it. The key is the save's sequence number. */
   readonly #savingSteps = new Map<number, Step>();
-  /** The step that requested the save whose receipt is among the inputs of the current step. */
+  /** Set when a save completes in the current step. It is the earlier step that requested this save. */
   #cause: Step | undefined;
 
   constructor({ firstStep, run }: RecordedRun, output: TracerOutput) {
@@ -59,7 +62,7 @@ export class RunTracer {
       this.#savingSteps.set(effects.save.receipt.sequence, step);
   }
 
-  /** Adds a last step that says why the run ends. `restartsNext` is whether the node's next run is a new process. */
+  /** Adds a last step that says why the run ends. `restartsNext` is true if the next run begins with a restart. */
   finish({ difference, end }: ReplayedRun, restartsNext: boolean): void {
     if (difference !== undefined)
       this.#end(`differs from its recording: ${difference.description}`, 'fault', 'unknown');
@@ -74,7 +77,10 @@ export class RunTracer {
     this.#finishStep(role);
   }
 
-  /** `synod etcd` records the names of its members in a note, as `NAME=ID NAME=ID`. */
+  /**
+   * Adds a step that shows the node's log message. The exception is `MEMBER_NAMES NAME=ID ...`, with which `synod etcd`
+   * records the names of its members. These names go into `#output.names`.
+   */
   #addNote(text: string, place: RecordedPlace): void {
     if (!text.startsWith('MEMBER_NAMES '))
       this.#insertStep(place, { notes: [`logs: ${text}`], mark: 'note' });
@@ -136,14 +142,14 @@ interface RecordedPlace {
   readonly atUs: number;
 }
 
-/** A difference, and the step at which it appears. */
+/** A mismatch between two replicas, or between the replay and the recording, and the step at which it appears. */
 export interface Difference extends RecordedPlace {
   readonly text: string;
 }
 
 /**
- * Finds the first step at which replicas have different values for one log index. The values are of one kind, and can
- * be added in any order.
+ * Finds the first step at which replicas have different values for the same log index. An instance compares either
+ * committed entries or state hashes. Values can be added in any order.
  */
 export class Comparison {
   /** The difference at the lowest index. */

@@ -1,4 +1,4 @@
-/** Describes the messages of both engines with the terms of the papers. */
+/** Describes Raft and Multi-Paxos messages in words, using the terminology of the papers on these protocols. */
 import { decodeUtf8, type Entry } from '@synod/core';
 import { formatBallot, type MultiPaxosMessage } from '@synod/paxos';
 import type { RaftMessage } from '@synod/raft';
@@ -93,7 +93,7 @@ export function describePaxosMessage(message: MultiPaxosMessage): string {
   }
 }
 
-/** Returns the text of a short ASCII command, the size of any other command, or else the kind of the entry. */
+/** Labels an entry. A command is shown as text if it is short ASCII, or else by size. Other entries show their kind. */
 export function describeEntry({ kind, data }: Entry): string {
   if (kind !== 'command') return kind;
   const isText = data.length <= textBytesMax && data.every((byte) => byte >= 0x20 && byte < 0x7f);

@@ -58,7 +58,7 @@ export const protocols: Readonly<Record<EngineKind, Protocol>> = {
   },
 };
 
-/** Encodes and decodes a message. This removes what only the sender knows, such as the ids of its proposals. */
+/** Encodes and decodes a message, as the network would. This drops fields that are not sent, such as proposal ids. */
 export function throughCodec(engine: EngineKind, message: Message): Message {
   const { codec } = protocols[engine];
   const writer = new ByteWriter();

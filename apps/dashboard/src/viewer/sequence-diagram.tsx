@@ -19,7 +19,7 @@ export function SequenceDiagram({ trace, step, go, shown }: View & { readonly sh
   const nodes = [...trace.byNode.keys()];
   const laneWidth = Math.min(44, 150 / nodes.length);
   const x = (node: string) => (nodes.indexOf(node) + 0.5) * laneWidth;
-  // A step without a row is drawn between its neighbours.
+  // An arrow can start or end at a step that has no row. Such a step is placed half a row below the preceding row.
   const y = (each: Step) => (indexAt(rows, each.position) + (rows.includes(each) ? 1.5 : 2)) * rowHeight;
   const flights = new Set(
     rows.flatMap(({ sent, received }) => [...received, ...sent].slice(0, arrowsPerStepMax)),

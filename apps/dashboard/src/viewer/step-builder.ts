@@ -1,4 +1,4 @@
-/** Collects the inputs and effects of one node into the steps of a trace. */
+/** Groups the inputs of one node's consensus engine, and their effects (outputs), into steps for the viewer. */
 import type { Effects, EngineEvent, EngineInput, EngineStatus, Entry } from '@synod/core';
 import type { DisplayedState } from '../components/marks.js';
 import type { Message } from './protocols.js';
@@ -35,7 +35,7 @@ export class StepBuilder {
     }
   }
 
-  /** Adds a sentence, unless the step already has it. */
+  /** Adds a sentence to the step's description, unless it is already there. `mark` flags the step as important. */
   note(text: string, mark?: Mark): void {
     if (!this.#notes.includes(text)) this.#notes.push(text);
     this.#mark ??= mark;
@@ -88,7 +88,10 @@ export class StepBuilder {
   }
 }
 
-/** Returns a step that leaves the state as it was after `previous`, for something that happens during a batch. */
+/**
+ * Returns an extra step that has the same node and state as the given step. Use it to show something, such as a log
+ * message, without completing the step that a `StepBuilder` is still building.
+ */
 export function stepAfter(
   { node, state }: Step,
   content: Pick<Step, 'atUs' | 'recordedStep'> & Partial<Step>,

@@ -40,7 +40,8 @@ export function StepControls({
   advance,
 }: View & PlayProperties & { readonly shown: readonly Step[] }) {
   const events = stepsAround(trace.marked, step.position);
-  // After the last shown step, continue with the hidden ones, so that time can pass in an idle cluster.
+  // If the filter hides all later steps, go to the next hidden step. An idle cluster has only heartbeat steps, which
+  // are hidden by default, so the user could otherwise not move forward in time.
   const { previous, next = trace.steps[step.position + 1] } = stepsAround(shown, step.position);
   const moves: readonly Move[] = [
     { label: 'First step', keys: 'Home', icon: 'M4 3v10M12 3 7 8l5 5', target: trace.steps[0] },
@@ -134,7 +135,8 @@ function PlayButton({ next, playing, advance }: PlayProperties & { readonly next
   );
 }
 
-// Draws at most one mark of each kind per column, however long the trace is.
+// Draws marks for important steps above the slider. To limit their number in a long trace, the slider is divided into
+// columns, each with at most one mark of each kind.
 function Marks({ trace }: { readonly trace: Trace }) {
   const columnOf = ({ position }: Step) =>
     Math.round((position / Math.max(1, trace.steps.length - 1)) * markColumns);

@@ -1,6 +1,7 @@
 /**
- * A trace: the steps of all nodes in one sequence, from recordings or from the playground. Each step keeps the state of
- * its node, so the viewer can go to any step without running an engine again.
+ * A trace: the steps of all nodes in one sequence, from recordings or from the playground. In most steps, one node's
+ * consensus engine handles a batch of inputs, such as messages and ticks. Each step keeps the resulting state of its
+ * node, so the viewer can go to any step without running an engine again.
  */
 import type {
   EngineEvent,
@@ -53,7 +54,7 @@ export interface Flight {
   /** The step that sent the message; `undefined` if that step was not recorded. */
   sent: Step | undefined;
   received: Step | undefined;
-  /** For a message that was not received: the last step at which it was in flight. Default: `sent`. */
+  /** If the message was never received, the last step at which it was still in flight. Default: `sent`. */
   lastSeen?: Step | undefined;
   /** Time at which the message is due to arrive, if known. */
   dueUs?: number;
@@ -68,7 +69,7 @@ export interface Step {
   /** Index in {@link Trace.steps}. */
   position: number;
   atUs: number;
-  /** Number of the last input in the node's recording, as `synod replay` prints it. */
+  /** Sequence number of this step's last input in the node's recording. `synod replay` prints the same numbers. */
   readonly recordedStep: number | undefined;
   readonly state: NodeState;
   /** Types of the inputs other than messages. */
@@ -77,10 +78,10 @@ export interface Step {
   readonly sent: readonly Flight[];
   readonly events: readonly EngineEvent[];
   readonly saved: readonly Entry[];
-  /** What happened outside the engine, as sentences without the node's name. */
+  /** What happened outside the engine, as phrases that follow the node's name, such as "restarts from its disk". */
   readonly notes: readonly string[];
   readonly mark: Mark | undefined;
-  /** If this step sends messages that waited for a save, the step that requested the save. */
+  /** If this step sends messages that had to wait for a disk write, the earlier step that requested the write. */
   readonly cause?: Step | undefined;
 }
 
@@ -157,7 +158,10 @@ export interface StoredEntry {
   readonly step: Step;
 }
 
-/** Returns a range of a node's log at a position. Entries that were stored before the trace began are missing. */
+/**
+ * Returns the entries `from` to `through` of a node's log, as they were after the step at `position`. Entries that were
+ * stored before the trace began are missing.
+ */
 export function logAt(
   trace: Trace,
   node: NodeId,

@@ -1,4 +1,4 @@
-/** The time-travel viewer: shows a trace at one step, and moves forwards and backwards through it. */
+/** The time-travel viewer: moves forwards and backwards through a trace, the sequence of all nodes' steps in a run. */
 import type { RenderableProps } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { Checkbox, Select } from '../components/fields.js';
@@ -11,7 +11,10 @@ import { SequenceDiagram } from './sequence-diagram.js';
 import { type Playing, StepControls } from './step-controls.js';
 import type { Flight, View } from './trace.js';
 
-/** The viewer. Its parent holds the current step, and can add a panel. It stops playing when the user chooses a step. */
+/**
+ * The viewer. The parent component owns the current step, and can pass an extra panel as `children`. Playback stops
+ * when the user chooses a step.
+ */
 export function Viewer(properties: RenderableProps<View & { readonly playing: Playing }>) {
   const { playing, children, go: advance, ...rest } = properties;
   const [isPlaying, setPlaying] = playing;
@@ -98,7 +101,8 @@ function StepPanel({ isPlaying, ...view }: View & { readonly isPlaying: boolean 
 
 function MessageLine({ trace, step, go, editor, flight }: View & { readonly flight: Flight }) {
   const { message, sent, received } = flight;
-  // Only the playground knows that a message was lost. A recording may lack the steps of the receiver.
+  // Say "not received" only in the playground (`editor` is set), where all steps are known. In a recording, the message
+  // may have arrived in a step that was not recorded.
   const [peer, other, label, missing] =
     received === step
       ? [`from ${message.from}`, sent, 'Cause', 'sending not recorded']

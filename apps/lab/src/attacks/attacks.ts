@@ -15,7 +15,7 @@ export interface Target {
   readonly port: number;
 }
 
-/** The attacked node, and the identity that the attacker claims. */
+/** In a handshake, the attacker claims to be the node `id` of `cluster`. `wantedId` is the id of the attacked node. */
 interface Claim {
   readonly cluster: string;
   readonly id: string;
@@ -30,13 +30,13 @@ interface AttackTarget {
   readonly client: Target;
   /** Cluster and node ids, which an attacker may know. */
   readonly claim: Claim;
-  /** Fraction of the full number of inputs to send: greater than 0 and at most 1. */
+  /** Factor for the attack's number of connections or requests: greater than 0 and at most 1. */
   readonly scale: number;
 }
 
 /** An attack. */
 export interface Attack {
-  /** Description for the table. */
+  /** Description of the attack in the table of results. */
   readonly name: string;
   /** Whether it targets nodes that use TLS. */
   readonly usesTls?: boolean;
@@ -44,7 +44,7 @@ export interface Attack {
   readonly waitsForTimeouts?: boolean;
   /** Expected refusal reasons. The node's counter for at least one of these reasons must grow. */
   readonly refusals: readonly string[];
-  /** Runs the attack and returns the number of inputs. */
+  /** Runs the attack and returns the number of connections or requests that it made. */
   run(target: AttackTarget): Promise<number>;
 }
 
@@ -236,7 +236,10 @@ export function webSocketFrame(payload: Uint8Array, first = 0x82, announced = pa
   return Buffer.concat([head, payload]);
 }
 
-/** Returns a hello frame, with a nonce of 32 bytes or none. The transport documents the format of its handshake frames. */
+/**
+ * Returns a hello, the first frame of the handshake between nodes. `nonce` has 32 bytes or is empty. The format is
+ * documented in `handshake-frames.ts` of `@synod/transport-ws`.
+ */
 function hello({ cluster, id, wantedId }: Claim, nonce: Uint8Array): Uint8Array {
   const writer = new ByteWriter(256);
   writer.u8(1);
@@ -244,7 +247,7 @@ function hello({ cluster, id, wantedId }: Claim, nonce: Uint8Array): Uint8Array 
   writer.varint(2);
   for (const text of [cluster, id, wantedId, 'f'.repeat(32)]) writer.string(text);
   writer.bytes(nonce);
-  // The hello names no epoch and no address.
+  // Leave the optional fields `epoch` and `address` empty.
   writer.string('');
   writer.string('');
   return sealFrame(writer.take());
@@ -258,8 +261,9 @@ function proof(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns a sealed frame that is almost valid: a hello, proof, welcome, refusal or batch in which bytes were changed,
- * removed, duplicated or inserted. Most have a valid checksum, so that the node decodes them completely.
+ * Returns a mutated frame of the protocol between nodes, such as a handshake frame or a batch of messages. The mutation
+ * changes, removes, duplicates or inserts bytes. Most results have a valid checksum, so that the node goes on to decode
+ * their content.
  */
 function almostValid(random: Random, claim: Claim): Uint8Array {
   const kinds = [

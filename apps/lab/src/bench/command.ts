@@ -1,4 +1,4 @@
-/** `npm run bench`: measures engines, replicas and a cluster, and compares the packages with their best peers. */
+/** `npm run bench`: measures engines, replicas and a cluster, and compares our packages with competitors (peers). */
 import { writeFile } from 'node:fs/promises';
 import * as os from 'node:os';
 import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
@@ -72,7 +72,7 @@ const parts: Readonly<Record<string, Part>> = {
   },
 };
 const names = Object.keys(parts);
-/** `growth` takes minutes and several gigabytes of memory. */
+/** `growth` does not run by default, because it takes minutes and several gigabytes of memory. */
 const defaultNames = names.filter((name) => name !== 'growth');
 
 /** The subcommand `bench`. */

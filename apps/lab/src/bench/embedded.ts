@@ -24,7 +24,7 @@ interface Node {
 const rounds = 24;
 const command = new Uint8Array(256).fill(0x78);
 
-/** Measures several numbers of clients, one after the other. Each engine has its own cluster. */
+/** Measures each engine with 1, 64 and 256 concurrent clients. Each engine has its own cluster. */
 export async function measureEmbedded({ directory, durationMs }: BenchOptions): Promise<Row[]> {
   const diskSyncs = await measureDisk(directory, durationMs);
   const clusters: { readonly name: string; readonly nodes: readonly Node[] }[] = [];
@@ -132,7 +132,8 @@ async function measureRound(nodes: readonly Node[], clients: number, durationMs:
     while (phase !== 'over') {
       const beganMs = performance.now();
       const beganIn = phase;
-      // An election on a busy machine only lowers the result.
+      // A proposal can fail if a busy machine causes an election. The client then waits briefly and continues, so the
+      // failure lowers the measured rate instead of aborting the benchmark.
       const isCommitted = await leader.node.propose(command).then(
         () => true,
         () => sleep(20, false),

@@ -1,4 +1,4 @@
-/** Measures what a user gets through the package `synod` and through etcd's API, beside etcd itself. */
+/** Compares the end-to-end performance of the `synod` library, the `synod etcd` server, and etcd itself. */
 
 import { serverKinds } from '@synod/etcd-tests';
 import { killSubprocesses, runCommand } from '@synod/testing/internal/processes';
@@ -11,7 +11,7 @@ const rounds = 5;
 const only = ['put-1', 'put-64', 'put-256', 'put-1000', 'get'];
 const engines = serverKinds.filter((kind) => kind !== 'etcd');
 
-/** Returns the setup and the results. Leaves out etcd if it is not installed and none was given. */
+/** Returns tables of the setup and the results. Skips etcd if it is not in the PATH and `--etcd` was not given. */
 export async function measureBesideEtcd({ directory: data, etcd: given }: BenchOptions): Promise<Row[][]> {
   const etcd = given ?? 'etcd';
   const version = await runCommand(etcd, '--version').then(

@@ -10,12 +10,15 @@ export interface BenchOptions {
   readonly etcd?: string | undefined;
 }
 
-/** The rounds of one candidate. */
+/** The results of one candidate (one of the implementations being compared) over all rounds. */
 export interface Turns<Candidate, Round> {
   readonly candidate: Candidate;
-  /** Returns the median of a figure over the rounds. */
+  /** Returns the median over all rounds of the number that `figure` reads from a round's result. */
   median(figure: (round: Round) => number): number;
-  /** Returns a quantile of the ratio of a figure to that of the first candidate in the same round; by default the median. */
+  /**
+   * Returns this candidate's `figure` divided by that of the first candidate. The ratio is computed for each round, and
+   * `share` selects a quantile of these ratios. Default 0.5, the median.
+   */
   ofFirst(figure: (round: Round) => number, share?: number): number;
 }
 
@@ -35,7 +38,7 @@ export async function takeTurns<Candidate, Round>(
     median: (figure) => median(rounds.map(figure)),
     ofFirst(figure, share = 0.5) {
       const firsts = measured[0]?.rounds.map(figure) ?? [];
-      // On a busy machine, a short round may complete no operation.
+      // Skip rounds in which the divisor is 0. On a busy machine, a short round may complete no operation.
       const ratios = rounds.flatMap((own, round) => (firsts[round] ? [figure(own) / firsts[round]] : []));
       return quantile(ratios, share);
     },
@@ -43,7 +46,8 @@ export async function takeTurns<Candidate, Round>(
 }
 
 /**
- * Calls a function in growing batches for about `durationMs` of processor time, which other programs hardly affect.
+ * Repeats some work in growing batches until it has used about `durationMs` of processor time. Processor time is
+ * measured instead of wall-clock time, because other programs on the machine hardly affect it.
  *
  * @param repeat - Does the measured work `count` times.
  * @returns The processor time of all threads per repetition, in nanoseconds.

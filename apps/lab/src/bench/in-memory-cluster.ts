@@ -1,7 +1,7 @@
 /**
- * Runs three nodes in one thread, in the same way as `@synod/node`: effects are taken after a turn of inputs,
- * messages are encoded and decoded from a copy of the bytes, each save is reported to the engine as durable, and each
- * node applies committed entries. Only the disk and the sockets are missing.
+ * Runs three consensus engines in one thread, and drives them as `@synod/node` does, but without a disk or sockets. An
+ * engine receives a batch of inputs, and then its effects (outputs) are executed: messages are encoded and then decoded
+ * from a copy of the bytes, disk writes are reported as durable, and committed entries are applied.
  */
 import type { DurableWrite, EngineMessage, NodeId, ProposedCommand } from '@synod/core';
 import type { EngineChoice } from '@synod/node';
@@ -25,7 +25,7 @@ class CountingDisk extends DiskModel {
   }
 }
 
-/** A group whose first node is the leader. */
+/** A cluster of three nodes in which `n1` is the leader. */
 export class InMemoryCluster {
   /** One disk for all nodes, which counts all their saves. */
   readonly disk = new CountingDisk();
@@ -34,7 +34,7 @@ export class InMemoryCluster {
   readonly #cluster: SteppedCluster<EngineMessage>;
   readonly #leader: SteppedNode<EngineMessage>;
   readonly #followers: readonly SteppedNode<EngineMessage>[];
-  /** Number of commands that each node has applied, without those that are still in its `applied` list. */
+  /** Running total of the commands that each node has applied. `#count` brings it up to date. */
   readonly #counted = new Map<NodeId, number>();
 
   constructor({ create, codec }: Pick<EngineChoice<EngineMessage>, 'create' | 'codec'>) {
@@ -66,7 +66,7 @@ export class InMemoryCluster {
     this.#leader.step({ type: 'propose', commands });
   }
 
-  /** Executes effects and delivers messages until none are left. A node gets all its messages before its next turn. */
+  /** Executes effects and delivers messages until none are left. A node receives its pending messages as one batch. */
   settle(): void {
     do {
       turn(this.#leader);
@@ -93,7 +93,7 @@ export class InMemoryCluster {
     return true;
   }
 
-  /** Returns the number of commands that a node has applied. Clears the node's lists, so that they stay short. */
+  /** Returns the number of commands that a node has applied. Also clears `applied` and `events`, so they stay short. */
   #count(node: SteppedNode<EngineMessage>): number {
     let count = this.#counted.get(node.id) ?? 0;
     for (const { kind } of node.applied) if (kind === 'command') count++;

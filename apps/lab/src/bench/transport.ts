@@ -1,7 +1,7 @@
 /**
- * Measures messages in one direction between two processes. The peer is `ws` at its defaults, which has no checksums,
- * queues, limits or heartbeats. With batching by hand, it shows the least that small messages can cost.
- * socket.io is the best-known package with comparable features.
+ * Measures one-way messaging between two processes. The baseline ("peer" in the table) is `ws` at its defaults, which
+ * has no checksums, queues, limits or heartbeats. `ws` with hand-written batching shows how cheap small messages can
+ * be. socket.io is included as the best-known package with features comparable to `@synod/transport-ws`.
  */
 import { fileURLToPath } from 'node:url';
 import { killSubprocesses, Subprocess } from '@synod/testing/internal/processes';
@@ -39,7 +39,10 @@ export async function measureTransport({ durationMs }: BenchOptions): Promise<Ro
   return rows;
 }
 
-/** Starts a sender, or without `flood` a receiver, and returns its answer. The process keeps running. */
+/**
+ * Starts a sender process and returns its results. Without `flood`, starts a receiver process and returns its port. In
+ * both cases, the process keeps running.
+ */
 async function answerOf<Answer>(wire: WireName, flood?: Flood): Promise<Answer> {
   const program = fileURLToPath(new URL('./transport-process.js', import.meta.url));
   const child = new Subprocess([process.execPath, program, JSON.stringify({ wire, flood })]);

@@ -1,4 +1,4 @@
-/** `npm run lab -- costs`: searches for the input that costs a node the most memory and CPU time for each byte. */
+/** `npm run lab -- costs`: searches for the hostile input that costs a node the most memory and CPU per byte sent. */
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -47,7 +47,7 @@ export const command = new Command('costs')
             const wanted = pick(1, 30, 900, 4000);
             const parts = create(pick, flags.login ? target.token : pick('', 'wrong'));
             const bytes = Buffer.concat(parts.map((part) => Buffer.from(part)));
-            // More would exhaust the kernel's memory for TCP, which both ends share.
+            // Limit the total to about 300 MB. More would exhaust the kernel's TCP memory, which both ends share.
             const connections = Math.min(wanted, Math.ceil(300e6 / bytes.length));
             const { sent, peak, growth, cpuMs, slowestMs, failure } = await flood(
               target,
@@ -75,7 +75,10 @@ export const command = new Command('costs')
     },
   );
 
-/** Sends bytes on each of some connections, which read nothing and are replaced when they close, while a client writes. */
+/**
+ * Floods the target for `ms`, and measures its memory and CPU time. Each connection sends `bytes`, never reads, and is
+ * replaced when it closes. Meanwhile a legitimate client keeps writing, to check that the target still serves it.
+ */
 async function flood(target: Target, portOffset: number, connections: number, bytes: Buffer, ms: number) {
   const { pid } = target.process;
   const cpuMs = () => Number.parseInt(readFileSync(`/proc/${pid}/schedstat`, 'latin1'), 10) / 1e6;

@@ -1,4 +1,7 @@
-/** The kinds of input that `costs` sends. Each is what one connection sends, derived from a list of random choices. */
+/**
+ * The kinds of hostile input with which `npm run lab -- costs` floods a node. Each kind is a function that returns the
+ * bytes for one connection, and calls `pick` to choose sizes and variants at random.
+ */
 import { encodeFrame, messageType } from '@synod/etcd-client/internal/wire';
 import { upgradeRequest, webSocketFrame } from '../attacks/attacks.js';
 import type { Chooser } from '../steps/requests.js';
@@ -66,7 +69,10 @@ export const etcdFloods: Readonly<Record<string, Flood>> = {
   ],
 };
 
-/** Returns an HTTP/2 connection with calls that never end their requests. Later calls reuse the headers of the first. */
+/**
+ * Returns the bytes that open an HTTP/2 connection and start `count` gRPC calls, none of which sends END_STREAM. Only
+ * the first call spells out its headers. Later calls refer to them by their HPACK index.
+ */
 function calls(method: string, token: string, count: number, message?: Buffer, resets = false): Buffer[] {
   const field = (name: string, value: string) =>
     `\x40${String.fromCharCode(name.length)}${name}${String.fromCharCode(...(value.length < 127 ? [value.length] : [127, value.length - 127]))}${value}`;

@@ -1,17 +1,20 @@
-/** Starts the program or `embed` in a process that has the limits of a container with 512 MiB. */
+/**
+ * Starts a target: the node that `npm run lab -- costs` floods. It is either the `synod etcd` program or a script that
+ * calls `embed` of the package `synod`. Its memory settings imitate a container with 512 MiB.
+ */
 import { HttpClient, programFile } from '@synod/etcd-tests';
 import { reservePorts, Subprocess, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 
 /** The memory limit of a target, in MiB. */
 export const limitMiB = 512;
 
-/** A running node. Its port for peers follows that for clients. */
+/** A running node. It listens for clients on `port`, and for peers on `port + 1`. */
 export interface Target {
   readonly process: Subprocess;
   readonly port: number;
   /** The token of a logged-in client. */
   readonly token: string;
-  /** Writes as that client, on an open connection and on a new one. Rejects if either fails. */
+  /** Writes a key using `token`, both on an existing connection and on a new one. Rejects if either write fails. */
   write(): Promise<unknown>;
 }
 

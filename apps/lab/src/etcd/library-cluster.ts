@@ -1,4 +1,4 @@
-/** Runs three processes that use the package `synod`, for comparison with the servers of etcd's API. */
+/** Runs three processes that use `synod` as a library, to compare their speed with etcd and `synod etcd`. */
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { EngineKind } from '@synod/core';
@@ -9,7 +9,7 @@ import type { LoadRunner, Timing } from './load.js';
 
 const program = fileURLToPath(new URL('./library-process.js', import.meta.url));
 
-/** Starts the processes, and returns them with their URLs and the runner of their loads. The caller stops them. */
+/** Starts the processes. Returns them, their URLs, and a `runner` that sends them workloads. The caller stops them. */
 export async function startLibraryNodes(engine: EngineKind, directory: string, takesLocks = false) {
   const peers: Record<string, string> = {};
   for (const id of nodeIds(3)) peers[id] = `ws://${await reserveAddress()}`;
@@ -27,13 +27,16 @@ export async function startLibraryNodes(engine: EngineKind, directory: string, t
   return { processes, urls: await Promise.all(processes.map(libraryUrl)), runner: runLibraryLoad };
 }
 
-/** Returns the URL at which a process takes loads, once its node is ready. */
+/** Waits until a process is ready, and returns the URL at which it accepts workloads. */
 async function libraryUrl(node: Subprocess): Promise<string> {
   const [, port] = await node.printed(/^listening .*"port":(\d+)/m);
   return `http://127.0.0.1:${port}`;
 }
 
-/** Divides a load among the processes. They take turns if it has fewer requests in flight than there are processes. */
+/**
+ * Divides a workload among the processes. If `inFlight` is less than the number of processes, they run their shares one
+ * after another, because running them together would exceed `inFlight`.
+ */
 const runLibraryLoad: LoadRunner = async (urls, { count = 1, inFlight = 1, first = 0, ...load }) => {
   const runPart = async (url: string, position: number): Promise<Timing> => {
     const share = (total: number) => Math.max(1, Math.floor((total + position) / urls.length));

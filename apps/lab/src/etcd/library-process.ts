@@ -1,6 +1,6 @@
 /**
- * One process of an application that uses the package `synod`. It runs each load that is posted to its port on its own
- * node, and answers with the timing.
+ * A benchmark process that runs one node with the package `synod`. It receives the description of a workload (`Load`)
+ * by HTTP POST, makes those requests on its own node, and responds with the timing.
  */
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
@@ -10,7 +10,7 @@ import { type Load, timeRequests, value } from './load.js';
 
 /** The argument of the process, as JSON. */
 export interface LibraryOptions {
-  /** Whether the process takes locks of the embedded store. Otherwise it writes and reads a state machine. */
+  /** Whether to measure locks of the built-in store (`embed`), instead of a custom state machine (`open`). */
   readonly takesLocks: boolean;
   readonly id: string;
   readonly engine: EngineKind;

@@ -1,6 +1,6 @@
 /**
- * Generates load. The program in `apps/lab/etcd-load` uses etcd's Go client. Where it cannot be built, puts and reads
- * are sent from this process.
+ * Generates load for benchmarks. `runLoad` uses the Go program in `apps/lab/etcd-load`, which is built on etcd's Go
+ * client. If that program cannot be built, `runJsonLoad` can send puts and reads from this process instead.
  */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -21,7 +21,7 @@ export interface Load {
 /** The duration of a load, and the 99th percentile of the durations of its requests. */
 export type Timing = Record<'seconds' | 'p99Ms', number>;
 
-/** Sends a load to some nodes in turn. Rejects if any request fails. */
+/** Runs a workload, and spreads its requests over the nodes at `urls`. Rejects if any request fails. */
 export type LoadRunner = (urls: readonly string[], load: Load) => Promise<Timing>;
 
 /** The value of every put. */
@@ -61,7 +61,10 @@ export const runJsonLoad: LoadRunner = async (urls, load) => {
   }).finally(() => http.close());
 };
 
-/** Makes the requests of a load, with the same keys as the Go program. The workload `fill` has one for each key. */
+/**
+ * Makes and times the requests of a workload, with the same keys as the Go program. The workload `fill` makes one
+ * request per key, and the other workloads make `count` requests.
+ */
 export async function timeRequests(
   { workload, keys = 1000, count = 1, inFlight = 1, first = 0 }: Load,
   request: (key: string, number: number) => Promise<unknown>,

@@ -35,9 +35,9 @@ export interface SpeedOptions {
   readonly etcd: string;
   /** Directory for the data of the nodes. */
   readonly data: string;
-  /** Whether the package `synod` is measured too, with Raft. Only for puts and `get`. */
+  /** Whether to also measure the library `synod`, with the Raft engine. Supports only the put and `get` workloads. */
   readonly withLibrary?: boolean;
-  /** Default: etcd's Go client. */
+  /** Sends the requests. Default: etcd's Go client. */
   readonly runner?: LoadRunner;
 }
 
@@ -48,7 +48,7 @@ interface Throughput extends Load {
 
 /** Where requests are sent, and the processes that serve them. */
 interface Target {
-  /** Name of its column. */
+  /** Name of the target's column in the table of results. */
   readonly kind: string;
   readonly runner: LoadRunner;
   readonly urls: readonly string[];
@@ -91,14 +91,14 @@ export async function measureSpeed(options: SpeedOptions, results: Comparison): 
   const loads = Object.entries(throughputs).flatMap(([name, load]) => (only.includes(name) ? [load] : []));
   await alternate(targets, loads, rounds, results);
   if (loads.length > 0) for (const target of targets) addMemory('after these requests', target, results);
-  // The client protocols that are compared here do not depend on the engine, so one engine is enough.
+  // The REST interface does not depend on the consensus engine, so it is measured on only one of Synod's clusters.
   const synod = clusters.find(({ kind }) => kind !== 'etcd');
   if (only.includes('rest') && synod !== undefined) await measureRest(synod, rounds, results);
   for (let round = 0; only.includes('failover') && round < rounds; round++)
     for (const cluster of clusters) await measureFailover(cluster, results);
 }
 
-/** Compares an uncontended lock and its release through `embed` with the same in etcd's Go library on etcd. */
+/** Measures taking and releasing an uncontended lock: with Synod's `embed`, and with etcd's Go library on etcd. */
 export async function measureLocks(options: SpeedOptions, results: Comparison): Promise<void> {
   const etcd = await EtcdCluster.start('etcd', options);
   const targets = [targetOf(etcd, etcd.urls)];
@@ -150,7 +150,7 @@ async function measureThroughput(
     results?.add(`${name}: server CPU, µs each`, kind, ((cpuSeconds() - before) * 1e6) / load.count);
 }
 
-/** Returns the CPU time of all threads of a process. 0 except on Linux, where proc(5) gives it in ticks of 10 ms. */
+/** Returns the CPU time of all threads of a process, which proc(5) gives in 10 ms ticks. Returns 0 if not on Linux. */
 function cpuSecondsOf({ pid }: Subprocess): number {
   if (process.platform !== 'linux') return 0;
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
@@ -211,7 +211,10 @@ async function measureFailover(cluster: EtcdCluster, results: Comparison): Promi
   }
 }
 
-/** Compares puts to a cluster that has many keys with puts to one that has few. Each put to the first has another key. */
+/**
+ * Compares the put throughput of a cluster with many keys and of a cluster with few. In the large cluster, each put
+ * goes to a different key, until all keys have been used.
+ */
 export async function measureGrowth(
   kind: ServerKind,
   options: SpeedOptions & { readonly keys: number },
@@ -294,7 +297,10 @@ export class Comparison {
     this.#rows.set(measurement, { ...row, [kind]: [...(row[kind] ?? []), value] });
   }
 
-  /** Returns the medians with their ranges, and if etcd was measured, a table of the ratios to it within each round. */
+  /**
+   * Returns a table of medians and ranges. If etcd and another server were measured, a second table has the ratios to
+   * etcd, which are computed for each round.
+   */
   tables(): Row[][] {
     const rows = [...this.#rows];
     const kinds = [...this.#kinds];

@@ -1,4 +1,4 @@
-/** Pairs the invocations and completions of a log, as Jepsen writes them in any format. */
+/** Pairs each invocation in a Jepsen log with its completion. The parsers of both log formats use this. */
 import { DecodeError } from '@synod/core';
 import { type CallId, History, type Operation } from '@synod/linearizability';
 

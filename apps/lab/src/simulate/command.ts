@@ -24,7 +24,7 @@ interface Flags extends BatchOptions {
 
 type GivenFlags = Omit<Flags, 'engine'> & Partial<Pick<Flags, 'engine'>>;
 
-/** These flags name a file or a bug, which belongs to one engine. */
+/** Flags that name a file or bug of a single engine. With any of them, the default is Raft instead of both engines. */
 const flagsOfOneEngine = ['script', 'log', 'record', 'json', 'bug', 'bugs'] as const;
 
 /** Runs the command with its flags. The exit code is 1 when a rule was violated, or a planted bug was not found. */

@@ -32,7 +32,7 @@ import { cached } from './cached.js';
 import { HistoryChecker } from './history-checker.js';
 import type { Parts } from './simulation.js';
 
-/** An engine with the register state machine. */
+/** An engine with the register state machine, a small test store of named string values. */
 export interface SimulationSubject<Message extends EngineMessage = EngineMessage>
   extends Subject<Message, RegisterMachine, RegisterRequest, RegisterAnswer> {
   /** Checks the history of every run. */
@@ -178,8 +178,9 @@ function voteBallot(bytes: Uint8Array | undefined, { index, term }: Entry): Term
 }
 
 /**
- * Draws the limits that both engines have. They include a lease only if it is safe for the clock drift. Its margin has
- * two extra ticks, because both sides count only whole ticks.
+ * Picks random values for the limits that both engines have. Leases are enabled only if the margin for clock drift
+ * (`driftTicks`) is shorter than the election timeout. The margin has two extra ticks, because leader and follower each
+ * count only whole ticks.
  *
  * @param leastTicks - The shortest election timeout.
  * @param clockDriftMax - Maximum clock drift as a fraction of the time. Default: unlimited.
@@ -223,7 +224,7 @@ function memoize<Value>(decode: (bytes: Uint8Array) => Value): (bytes: Uint8Arra
 }
 
 /**
- * Passes an engine's effects to a callback each time they are taken from the engine.
+ * Wraps `engine.takeEffects`, so that a callback sees the engine's output, such as messages to send and state to save.
  *
  * @param engine - The engine. It is modified and returned.
  * @param onEffects - Called with the effects. Must not change them.

@@ -96,8 +96,9 @@ function inputOf(request: RegisterRequest): KeyValueInput {
 }
 
 /**
- * Whether the answer could still become correct after other operations. It could if the register already has the value
- * that was read, or if another operation sets that value or appends its last part.
+ * Lets the search abandon a wrong order early. Returns `false` if the register cannot get the value that `request` saw,
+ * whichever operations of `before` run first. The value counts as possible if the register already has it, or if one of
+ * these operations sets the value or appends a suffix of it.
  */
 function mayFitLater(
   value: string | null,

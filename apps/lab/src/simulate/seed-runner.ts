@@ -37,7 +37,8 @@ export interface BatchOptions extends RunOptions {
 /**
  * Runs a batch and prints its report.
  *
- * @returns Exit code: 1 when a rule was violated, or a required situation was never reached.
+ * @returns Exit code: 1 when a rule was violated, or a required situation was never reached. A situation is an event
+ * that the simulator counts as coverage, such as a truncated log.
  */
 export async function runBatch(options: BatchOptions): Promise<number> {
   const { seeds, virtualSeconds, verbose = false } = options;
@@ -93,7 +94,7 @@ export function bugsFor({ runtime, node, apps, deploys, engine }: RunOptions): r
   return engine === 'paxos' ? paxosBugs : bugBank;
 }
 
-/** Returns the simulation, and the components that contain the bug of the option `bug`, if any. */
+/** Returns the simulation. If `options.bug` names a bug, `parts` has the components that were built with that bug. */
 export async function withPlantedBug(
   options: BatchOptions,
 ): Promise<{ simulation: Simulation; parts: Parts }> {
@@ -131,7 +132,7 @@ async function runOnWorkers(
   return failedSeed;
 }
 
-/** Returns the command for the same system under test, with further flags. */
+/** Returns an `npm run sim` command line that selects the same simulation, with the flags in `further` added. */
 function commandFor(
   { runtime, node, apps, deploys, engine, transport, bug }: BatchOptions,
   further: object,
@@ -153,7 +154,7 @@ function commandFor(
 
 let shownPercent = 0;
 
-/** Draws a progress bar on a terminal. Without one, a batch that may take hours prints a line for each percent. */
+/** Draws a progress bar if stderr is a terminal. If it is not, and `isLong` is set, prints a line for each percent. */
 function showProgress(done: number, all: number, what: string, isLong: boolean): void {
   const percent = Math.min(100, Math.floor((100 * done) / all));
   const text = `${Math.floor(done)} of ${all} ${what}`;
@@ -171,7 +172,7 @@ const examplesMax = 3;
 export class Batch {
   readonly #required: readonly string[];
   readonly #tally = new Tally();
-  /** Numbers of histories by verdict, and of their operations. `unknown` means that the step limit was reached. */
+  /** Number of histories per verdict, and their total operations. `unknown` means that the step limit was reached. */
   readonly #histories = { linearizable: 0, notLinearizable: 0, unknown: 0, operations: 0 };
   #slowestRecoveries: readonly { readonly seed: number; readonly ms: number }[] = [];
 

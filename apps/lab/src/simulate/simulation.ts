@@ -1,4 +1,7 @@
-/** What the seed runner and the search for planted bugs need from a simulation: of the engine, nodes or applications. */
+/**
+ * The common interface of all simulations, used by the seed runner and the search for planted bugs. A simulation
+ * generates a script from a seed. The script describes one run, including the faults to inject.
+ */
 import type { EtcdServer, KvStateMachine } from '@synod/etcd-server/internal';
 import type { openInternalNode } from '@synod/node/internal';
 import type { createMultiPaxosEngine, SingleDecreePaxos } from '@synod/paxos';
@@ -32,10 +35,10 @@ export interface RunOptions {
   readonly transport?: boolean;
 }
 
-/** What to keep of a run. */
+/** Callbacks that receive the log lines and the replay recording of a run. */
 export type Outputs = Pick<ApplicationRunOptions, 'log' | 'record'>;
 
-/** Components that replace the shipped ones, because they contain a planted bug. */
+/** Components that were built with a planted bug. A run uses them instead of the production components. */
 export interface Parts {
   readonly createRaft?: typeof createRaftEngine;
   readonly createPaxos?: typeof createMultiPaxosEngine;
@@ -51,9 +54,9 @@ export interface Parts {
 
 /** A simulation with its options. */
 export interface Simulation {
-  /** Situations that a large batch of seeds must reach. */
+  /** Coverage events, such as `log truncated`, that must each occur at least once in a large batch of seeds. */
   readonly situations: readonly string[];
-  /** Draws the script of a seed. */
+  /** Generates the script for a seed. */
   draw(seed: number): RunnableScript;
   /** Parses a script that was printed as JSON. */
   parse(json: string): RunnableScript;

@@ -12,7 +12,7 @@ export interface Request {
   readonly messages: readonly object[] | Buffer;
 }
 
-/** Makes the choices of one request. */
+/** The inputs from which a request is generated: random choices, and the state of the store. */
 export interface Chooser {
   /** Returns one of the values. */
   pick<Value>(...values: [Value, ...Value[]]): Value;
@@ -21,7 +21,10 @@ export interface Chooser {
   readonly revision: number;
 }
 
-/** Returns a function that makes choices and records them. It repeats most of the earlier choices. */
+/**
+ * Returns `pick`, which makes random choices and records them in `choices`. To mutate an earlier request, pass its
+ * choices as `earlier`: each is then reused with a probability of 70 %.
+ */
 export function varyChoices(random: Random, earlier: readonly number[]) {
   const choices: number[] = [];
   const pick: Chooser['pick'] = (...values) => {
@@ -32,9 +35,9 @@ export function varyChoices(random: Random, earlier: readonly number[]) {
   return { pick, choices };
 }
 
-/** The lease of all keys with which the store is filled. */
+/** The fuzzer fills the store with keys before it sends requests. All these keys are attached to this lease. */
 export const sharedLease = 1n;
-/** Deletes all these keys. */
+/** A request that revokes `sharedLease`, and thereby deletes all keys with which the store is filled. */
 export const revocation = call('Lease/LeaseRevoke', 'lease/revoke', { ID: sharedLease });
 const value = Buffer.alloc(100, 'v');
 
@@ -43,14 +46,14 @@ export function keyAt(index: number): Buffer {
   return Buffer.from(`big/${String(index).padStart(8, '0')}`);
 }
 
-/** Returns a transaction that puts up to 8,192 keys within the default limits. */
+/** Returns a transaction that puts up to 8,192 keys. It is nested to stay within the default limit on operations. */
 export function putsFrom(first: number, end: number): object {
   let next = first;
   const put = () => (next < end ? [{ requestPut: { key: keyAt(next++), value, lease: sharedLease } }] : []);
   return nested([16, 16, 32], put);
 }
 
-/** The kinds, those that delete keys last. */
+/** A generator for each kind of request. The kinds that delete data come last. */
 export const kinds: Readonly<Record<string, (chooser: Chooser) => Request>> = {
   range: (chooser) => call('KV/Range', 'kv/range', rangeOf(chooser)),
   'sorted range': ({ pick, keys }) => {
@@ -139,7 +142,7 @@ function rangeOf(chooser: Chooser): Partial<Wire<'RangeRequest'>> {
   };
 }
 
-/** Returns nested transactions with lists of the given lengths. */
+/** Returns nested transactions. For example, lengths `[2, 3]` give 2 inner transactions with 3 leaves each. */
 function nested([length = 0, ...rest]: readonly number[], leaf: () => readonly object[]): object {
   const operations = () => (rest.length > 0 ? [{ requestTxn: nested(rest, leaf) }] : leaf());
   return { success: Array.from({ length }, operations).flat() };

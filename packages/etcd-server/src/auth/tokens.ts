@@ -1,9 +1,12 @@
 /**
  * Authentication tokens. Both kinds (`simple` and `jwt`) are signed JSON Web Tokens, so every node accepts them.
  *
- * Nothing that is stored can sign a token. For its first login, each start of a node creates a key pair. The private key
- * stays in the memory of that process, and the public key is added to the log. A token names that key, also if it is
- * signed with configured keys. So a cluster that was made from a copy of the data issues no token that the original accepts.
+ * At the first login after each start, a node creates a key pair. It keeps the private key in memory and replicates
+ * the public key, so the stored data contains no key that can sign a token. The node signs `simple` tokens with this
+ * private key, and `jwt` tokens with the key that the operator has configured.
+ *
+ * A token that a node issues carries the id of its public key, and is valid only while that key is stored. A cluster
+ * made from a copy of the data creates its own key pairs, so the original cluster rejects the copy's tokens.
  *
  * A token becomes invalid when its user is deleted, the password changes, or authentication is disabled.
  */
@@ -43,7 +46,7 @@ interface OwnKey extends TokenKey {
 interface Verified {
   readonly user: string;
   readonly keyId: unknown;
-  /** Absent in tokens that another service has signed. */
+  /** A digest that changes with the user's password. Absent in tokens that another service has signed. */
   readonly stamp: unknown;
   /** Expiry on the monotonic clock. */
   expiresMs: number;
@@ -55,7 +58,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const verifiedMax = 50_000;
 const forgedMax = 10_000;
-/** Number of public keys in the store. When one is displaced, the holders of its tokens must log in again. */
+/** Maximum number of stored public keys. Beyond it the oldest is dropped, and its tokens become invalid. */
 const tokenKeysMax = 64;
 /** RFC 7518 §3.3. */
 const rsaBitsMin = 2048;
@@ -72,9 +75,9 @@ export class Tokens {
   readonly #configuredKeys: Keys | undefined;
   /** Least recently used first. */
   readonly #verified = new Map<string, Verified>();
-  /** Digests of tokens with a wrong signature. A refused call checks its token up to four times. */
+  /** Digests of tokens with a wrong signature. Cached because a refused call checks its token up to four times. */
   readonly #forged = new Set<string>();
-  /** Parsing a key takes longer than verifying a signature. */
+  /** Cache of parsed public keys, because parsing a key takes longer than verifying a signature. */
   readonly #parsed = new WeakMap<TokenKey, KeyObject>();
   #ownKey: OwnKey | undefined;
   #publishing: Promise<OwnKey> | undefined;
@@ -164,7 +167,7 @@ export class Tokens {
     return await this.#publishing;
   }
 
-  /** Always creates a new key, because storing a deleted one again would make its tokens valid again. */
+  /** Creates a key pair and stores its public key. Reusing a deleted key would make its old tokens valid again. */
   async #publish(): Promise<OwnKey> {
     const { publicKey, privateKey } = generateKeyPairSync('ec', {
       namedCurve: 'P-256',
@@ -172,7 +175,7 @@ export class Tokens {
       privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
     });
     const key = { id: randomBytes(12).toString('base64url'), publicKey: publicKey.toString('base64') };
-    // An operator must be able to log in while the disk is full.
+    // `control` commands may use the reserved disk space, so that an operator can log in while the disk is full.
     await this.#kv.control(() => {
       const { isEnabled, tokenKeys } = this.#accounts();
       if (!isEnabled) throw etcdError('authNotEnabled');
@@ -204,8 +207,9 @@ export class Tokens {
 }
 
 /**
- * Verifies a signature (RFC 7518 §3). `jose` would use Node's thread pool, in which a flood of forged tokens would delay
- * snapshots and logins. On this thread, the work counts towards the time of its anonymous connection.
+ * Verifies a signature synchronously (RFC 7518 §3). `jose` is not used because it runs in Node's thread pool, where a
+ * flood of forged tokens would delay snapshots and logins. On this thread, the work counts towards the limited
+ * processing time that unauthenticated connections get.
  */
 function isSigned(method: string, key: KeyObject, text: string, signature: Buffer): boolean {
   const hash = `sha${method.slice(2)}`;

@@ -1,13 +1,15 @@
-/** Selects the files of a recording that a running node may hand out. */
+/** Selects which files of a recording (the engine's steps, saved for `synod replay`) a running node may serve. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { InternalNode } from '@synod/node/internal';
 import type { NodeRecording, RecordingFile } from '@synod/telemetry/internal';
 import { RestError } from '../http/rest-errors.js';
 
 /**
- * Returns those files of a recording whose entries this node has applied, and waits for that if necessary. The files can
- * contain entries that were written after authentication was enabled. A node that is behind does not know yet that it
- * is enabled. Needs no leader.
+ * Waits until this node has applied the entries that it knows to be committed, and returns the files that are then safe
+ * to serve. Needs no leader.
+ *
+ * The wait is needed because an unapplied entry may enable authentication, and the files may already contain data
+ * written after that entry. Until the node applies the entry, it would serve this data without asking for a login.
  */
 export async function appliedFiles(
   newest: readonly RecordingFile[],
@@ -25,7 +27,8 @@ export async function appliedFiles(
     }
     await sleep(20);
   }
-  // After a restart, the node cannot tell whether it is behind until it leads or receives entries.
+  // After a restart, the node cannot tell whether it is behind until it leads or receives entries. Until then, it
+  // serves only the files recorded since the restart (the current `run`).
   const knowsCommitIndex = peerCommitIndex > 0 || role === 'leader';
   return newest.filter((file) => knowsCommitIndex || file.run === run);
 }

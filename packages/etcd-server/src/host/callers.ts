@@ -7,14 +7,16 @@ import { toEtcdError } from '../errors.js';
 import type { Backend } from '../services/backend.js';
 import type { Callers, Credentials } from '../wire/server-call.js';
 
-/** Time for the read barrier with which a node learns of a recent login, in milliseconds. */
+/** Timeout of the read barrier with which a node learns of a recent login, in milliseconds. */
 const barrierMs = 1000;
 
 /**
- * Returns the callers of a server.
+ * Returns an object whose function `identify` checks the credentials of a call. If the client has logged in or
+ * authentication is disabled, `identify` removes the connection from `anonymous`.
  *
+ * @param anonymous - The server's unauthenticated connections.
  * @param backend - Returns the backend, or `undefined` while the node cannot tell whether authentication is enabled.
- * Calls then have the limits of known clients, but their connection stays anonymous.
+ * During that time, calls get the same limits as authenticated ones, but their connection stays in `anonymous`.
  */
 export function callersOf(anonymous: AnonymousConnections, backend: () => Backend | undefined): Callers {
   const identify = async (socket: Socket, credentials: Credentials): Promise<RpcError | undefined> => {

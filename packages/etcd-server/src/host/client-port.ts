@@ -27,26 +27,26 @@ import type { StoreObserver } from './store-observer.js';
 export interface ClientPortOptions {
   /** Addresses for clients. */
   readonly addresses: readonly [ListenAddress, ...ListenAddress[]];
-  /** If there are any, they serve HTTP/1.1, and `addresses` only gRPC. */
+  /** Separate addresses for HTTP/1.1. If there are any, `addresses` serve only gRPC. */
   readonly http?: readonly ListenAddress[] | undefined;
-  /** Addresses that serve only the routes for `anyone` and for a `monitor`. */
+  /** Addresses that serve only `/metrics`, `/health`, `/livez` and `/readyz`. */
   readonly metrics?: readonly ListenAddress[] | undefined;
   readonly security: ClientPortSecurity;
-  /** The program's setting of that name. Default `false`. */
+  /** Whether the node must catch up after each start before REST routes serve its local state. Default `false`. */
   readonly catchesUpFirst?: boolean | undefined;
-  /** The directory of an embedded node, which `embedShared` compares with its own. Default: the port does not name one. */
+  /** Data directory of an embedded node. The port serves the directory's id, so other processes can recognize it. */
   readonly directory?: string | undefined;
-  /** Routes in addition to those of etcd and of the observer. */
+  /** Routes in addition to the built-in ones for etcd's API, keys and operators. */
   readonly routes?: readonly HttpRoute[] | undefined;
-  /** Extends the observer's interceptor of calls, for traces. */
+  /** Adds tracing to calls of etcd's API. `inner` is the interceptor that collects their metrics. */
   readonly wrapCalls?: ((inner: CallInterceptor) => CallInterceptor) | undefined;
-  /** Extends each route for keys, for traces. */
+  /** Adds tracing to each REST route for keys. */
   readonly wrapKeyRoute?: ((inner: HttpRoute) => HttpRoute) | undefined;
   /** Number of other nodes, for which file descriptors are reserved. */
   readonly peers?: number | undefined;
 }
 
-/** Creates what takes the place of the sockets in a simulation. */
+/** Creates the stand-in for the port's sockets in a simulation. */
 export type SimulatePort = (protocols: ClientProtocolsOptions) => {
   readonly url: string;
   drain(): Promise<void>;
@@ -59,8 +59,8 @@ const metricsConnectionsMax = 8;
 /** What etcd serves on its ports for metrics, which often have no TLS. */
 const etcdMetricsPaths = /^\/(metrics|health|livez|readyz)(\/|$)/;
 /**
- * Time after the log was read for which gRPC connections wait until the node has caught up, in milliseconds. After that,
- * a node without a quorum answers with errors.
+ * Maximum time for which gRPC connections wait for a starting node to catch up, in milliseconds. It begins once the
+ * node has read its log. After this time, a node without a quorum answers with errors.
  */
 const catchUpMs = 5_000;
 
@@ -76,13 +76,13 @@ export class ClientPort {
   /** Serves gRPC. It differs from `web` only if HTTP/1.1 has addresses of its own. */
   readonly #grpc: HttpServer;
   readonly #metrics: HttpServer;
-  /** Those of `web`. */
+  /** Checks the logins on the connections of `web`. */
   readonly #callers: Callers;
   readonly #id: NodeId;
   readonly #options: ClientPortOptions;
   readonly #simulated: ReturnType<SimulatePort> | undefined;
   #store: OpenStore | undefined;
-  /** Requests for the store wait for it, so that a restart fails none of them. Diagnostics do not. */
+  /** Store requests wait for this promise instead of failing during a restart. Diagnostic requests do not wait. */
   readonly #started = deferred();
 
   /** @throws InvalidArgumentError when the process has too few file descriptors for the port. */
@@ -118,7 +118,8 @@ export class ClientPort {
     );
     const backend = () => {
       const opened = this.#store?.server.backend;
-      // A starting node may not know that authentication is enabled. If it does, it must not wait to catch up.
+      // Return `undefined` while a starting node cannot tell whether authentication is enabled. A node that already
+      // sees authentication enabled checks logins at once, without waiting to catch up.
       return opened && (opened.access.accounts.isEnabled || !this.login.isStarting) ? opened : undefined;
     };
     this.#callers = callersOf(this.web.anonymous, backend);
@@ -240,7 +241,7 @@ export class ClientPort {
     if (access === 'anyone') return handler;
     if (access === 'monitor')
       return async (request, outgoing) => {
-        // Metrics take milliseconds, and may need no token.
+        // Throttle these requests, because computing the metrics takes milliseconds and may require no token.
         await anonymousTurn(outgoing);
         return await handler(request, outgoing);
       };

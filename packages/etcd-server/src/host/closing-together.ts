@@ -1,6 +1,7 @@
 /**
- * Keeps the majority while all processes of an application shut down at once. The work under a lock needs the store until it
- * has ended, so a node whose own client is closed stays while the client of another is still closing.
+ * Keeps a majority of nodes running while all processes of an application shut down at once. A closing client needs the
+ * store until the work under its locks has ended. A node therefore keeps running after its own client has closed, while
+ * the client of another node is still closing.
  */
 
 import type { CloseOptions } from '@synod/etcd-client';
@@ -8,14 +9,14 @@ import type { InternalNode } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
 
 const method = 'etcd.isClosing';
-/** Times in milliseconds: the default limit of the wait, the pause between two questions, and the limit of one. */
+/** In milliseconds: the default timeout of `wait`, the pause between polls of the peers, and each poll's timeout. */
 const times = { waitMs: 30_000, pauseMs: 100, answerMs: 1000 };
 
 /** The shutdown of one embedded node, as its peers see it. */
 export class ClosingTogether {
   readonly #node: InternalNode<unknown>;
   #isClientClosing = false;
-  /** The limits of all calls of `close`. */
+  /** The deadline and signal of each call of `wait`. The first of them to fire stops the polling for all calls. */
   readonly #limits: { readonly endMs: number; readonly signal: AbortSignal | undefined }[] = [];
 
   constructor(node: InternalNode<unknown>) {
@@ -30,7 +31,7 @@ export class ClosingTogether {
     await clientClosed;
     this.#isClientClosing = false;
     const hasTime = () => this.#limits.every((limit) => clock.now() < limit.endMs && !limit.signal?.aborted);
-    // The first pause gives the others time to receive their signals.
+    // Pause before the first poll too, so that the other processes have time to receive their shutdown signals.
     while (hasTime() && !this.#node.ended.aborted && this.#node.status().connected.length > 0) {
       await sleep(clock, times.pauseMs);
       if (!(await this.#isAnyClosing())) return;

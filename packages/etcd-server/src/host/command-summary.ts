@@ -65,7 +65,7 @@ function operationSummary(operation: Operation<Uint8Array>): string {
 export function preview(bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (!isUtf8(buffer)) return `base64 ${buffer.toString('base64', 0, 24)}${bytes.length > 24 ? '…' : ''}`;
-  // 41 characters have at most this many bytes.
+  // 164 bytes hold at least 41 UTF-8 characters, which is enough to tell whether the text is longer than 40.
   const text = buffer.toString('utf8', 0, 164);
   return JSON.stringify(text.length > 40 ? `${text.slice(0, 40)}…` : text);
 }

@@ -1,6 +1,7 @@
 /**
- * The time of `startEtcd`, which must work while a test uses the fake timers of Vitest, Jest or Sinon. The nodes keep the real
- * time, as a separate server would, and answer a call before the next fake timer fires, so that no time limit passes.
+ * Clock and scheduling for `startEtcd`, which must work while a test uses the fake timers of Vitest, Jest or Sinon. The
+ * nodes run on real time, as a separate server would. They answer a call before the next fake timer fires, so that
+ * advancing the fake time does not make the call time out.
  */
 import { performance } from 'node:perf_hooks';
 import { scheduler as eventLoop } from 'node:timers/promises';
@@ -9,10 +10,13 @@ import { timerDelayMs } from '@synod/core/toolkit';
 import { type Platform, Scheduler } from '@synod/node';
 import { systemScheduler } from '@synod/node/internal';
 
-/** Under fake timers, a turn of the event loop takes no time, so that no node pauses to pace its work. */
+/**
+ * Under fake timers, `now()` returns this value for a whole turn of the event loop. Work then seems to take no time, so
+ * a node does not pause because it has used up its time slice.
+ */
 let turnMs: number | undefined;
 
-/** Fake timers replace neither this `performance` nor `eventLoop`. */
+/** Real time even under fake timers, which do not replace the `performance` and `eventLoop` imported above. */
 export const realClock: Clock = {
   now() {
     if (!areTimersFake()) return performance.now();

@@ -1,4 +1,4 @@
-/** Keeps a summary of each key with a prefix. It reads them once, in slices, and then only those that change. */
+/** Keeps a summary of each key under a prefix. Reads all keys once, in time slices, then only the changed keys. */
 import type { Steps } from '@synod/core';
 import { isStepFull } from '@synod/node/internal/tasks';
 import { type Change, intervalOf, type KeyValue, keysWith, keyText } from '../kv/index.js';
@@ -8,7 +8,7 @@ import { inSlices } from '../slices.js';
 import type { Subscriber } from '../watch/change-feed.js';
 import { keysIn } from './job-queries.js';
 
-/** Follows the keys until it is deleted from the feed of the store. */
+/** Subscribes to the store's change feed, and updates `summaries` until `store.feed.delete` unsubscribes it. */
 export class FollowedKeys<Summary> implements Subscriber {
   readonly interval: Subscriber['interval'];
   readonly summaries = new Map<SeededKey, Summary>();
@@ -46,7 +46,7 @@ export class FollowedKeys<Summary> implements Subscriber {
     ).then(end, end);
   }
 
-  /** Reads the current versions, so that the order of changes and full reads does not matter. */
+  /** Summarizes each key from its current value in the store, so full reads and changes can safely interleave. */
   *#read(keys: Iterable<Pick<KeyValue, 'key'>>): Steps<void> {
     for (const { key } of keys) {
       const kv = this.#store.machine.get(key);

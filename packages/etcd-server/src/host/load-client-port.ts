@@ -4,7 +4,7 @@ import type { ClientPort } from './client-port.js';
 
 let portClass: typeof ClientPort | undefined;
 
-/** Returns the class of the port. Later calls wait for no I/O, as a simulation needs it. */
+/** Returns the `ClientPort` class. It is cached, because calls during a simulation must not wait for real I/O. */
 export async function loadClientPort(): Promise<typeof ClientPort> {
   portClass ??= (await loadCode('the client port', () => import('./client-port.js'))).ClientPort;
   return portClass;

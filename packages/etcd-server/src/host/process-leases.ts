@@ -1,8 +1,10 @@
 /**
- * The leases of an embedded node's own client. Their ids begin with a number that belongs to the data directory. Only one
- * node can hold a directory, so when this one starts, the client that had the other leases with that number has ended. They
- * are revoked, and a process that restarts does not wait for its own locks. The exception is a client that was closed while
- * work still ran: unless its process is known to have ended, its leases expire as any others.
+ * Manages the leases of an embedded node's own client, so that a restarted process need not wait for its old locks.
+ *
+ * The lease ids begin with a prefix that is specific to the data directory. Only one node can use a directory at a
+ * time. So when a node starts, existing leases with its prefix belong to a client that has ended, and the node revokes
+ * them. The exception is a client that was closed while work still ran (see `leaveToExpire`). Its leases are left to
+ * expire normally, unless its process is known to have ended.
  */
 import { createHash } from 'node:crypto';
 import type { Clock } from '@synod/core';
@@ -10,23 +12,35 @@ import { sleep } from '@synod/node/internal/tasks';
 import { encodeControl } from '../kv/index.js';
 import { checkNotFrozen, type ReplicatedKv } from '../replication/replicated-kv.js';
 
-/** An id has a fixed bit, the number of the directory, and a counter. The ids that a server chooses are all greater. */
+/**
+ * Bit widths in a lease id, which consists of a leading 1, a hash for the directory, and a counter. The ids that a
+ * server chooses for other clients are greater, so they cannot collide with these.
+ */
 const bits = { directory: 32n, counter: 27n };
 const counterEnd = 2 ** Number(bits.counter);
 const revocationsMax = 500;
 const retryMs = 500;
-/** The mark with the log index through which leases are left to expire, and in a second line their process, if it is only one. */
+/**
+ * Name of the mark (a small durable note in the storage) that `leaveToExpire` writes. Line 1 is a log index: leases
+ * granted up to it are left to expire. Line 2 identifies their process, if they all belong to the same one.
+ */
 const markName = 'leases-left';
-/** Marks that could not be written, by the number of the directory. The outer key is the clock, as each simulated process has its own. */
+/**
+ * Log indexes of marks that could not be written, by lease id prefix. The outer map is keyed by clock, because
+ * simulated processes share this module but each has its own clock.
+ */
 const unsavedMarks = new WeakMap<Clock, Map<bigint, number>>();
 
-/** Chooses the ids of this process, and revokes those of earlier ones. */
+/** Chooses the lease ids of this process, and revokes the leases of earlier processes. */
 export class ProcessLeases {
-  /** Until the earlier leases have been revoked, or that has failed once. Calls wait for it, so `tryLock` sees no old key. */
+  /**
+   * Pending until one attempt has been made to revoke the earlier leases, and `undefined` afterwards. The client's
+   * calls wait for it, so that `tryLock` does not find a lock key of an earlier process.
+   */
   revoking: Promise<void> | undefined;
   readonly #kv: ReplicatedKv;
   readonly #prefix: bigint;
-  /** The counter starts at random, so that a delayed command of an earlier process does not affect a new lease. */
+  /** Start of the id counter. Random, so that a delayed command of an earlier process does not affect a new lease. */
   readonly #first: number;
   #count = 0;
   /** Leases of earlier clients that are left to expire; `undefined` until they are known. */
@@ -51,7 +65,10 @@ export class ProcessLeases {
     }
   }
 
-  /** Keeps later nodes from revoking the leases that exist now. If the disk has failed, only those in this process. */
+  /**
+   * Writes a mark, so that the next node in this directory does not revoke the existing leases while this process may
+   * still run. If the write fails, the mark is kept in memory, where only nodes opened in this process see it.
+   */
   async leaveToExpire(): Promise<void> {
     const { platform, appliedIndex } = this.#kv.node;
     const areAllOwn = this.#left?.every((id) => this.#kv.machine.leaseTtl(id) === undefined);
@@ -78,7 +95,7 @@ export class ProcessLeases {
     await node.ready().catch(() => {});
     const { clock, storage, processes } = node.platform;
     const [index = 0, owner] = storage.incarnations.marks?.get(markName)?.split('\n') ?? [];
-    // A damaged mark gives NaN, so all leases expire. That is safe, whatever the mark said.
+    // If a damaged mark makes `leftIndex` NaN, no lease is revoked. Leaving them all to expire is always safe.
     const leftIndex = Math.max(
       owner && processes?.hasEnded(owner) ? 0 : Number(index),
       unsavedMarks.get(clock)?.get(this.#prefix) ?? 0,
@@ -95,7 +112,7 @@ export class ProcessLeases {
     }
   }
 
-  /** Resolves after the first attempt. Further ones follow until the lease is gone. */
+  /** Revokes a lease. Resolves after the first attempt, and retries in the background until the lease is gone. */
   async #revoke(id: bigint, ifIndex: number): Promise<void> {
     const { node, machine } = this.#kv;
     if (node.ended.aborted || machine.leaseIndex(id) !== ifIndex) return;

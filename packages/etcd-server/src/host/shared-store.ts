@@ -1,6 +1,7 @@
 /**
- * Implements `embedShared`: the processes of one machine take turns at running its node. The client port and the lock of the
- * directory decide who does. Every client uses that port, so its leases do not end when the node moves.
+ * Implements `embedShared`: the processes of one machine share one node. The process that gets the client port and the
+ * lock on the data directory runs the node, and another takes over when it stops. Every client connects through that
+ * port, even in the process that runs the node, so its leases survive when the node moves to another process.
  */
 import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
@@ -19,9 +20,9 @@ import { checkForTakeover, copyOptions } from './shared-options.js';
 
 /** Pauses before a process looks for the node again, in milliseconds. They double from `first` to `usual`. */
 const pauseMs = { first: 10, usual: 250, afterFailure: 5000 };
-/** How long the process that has the port may take to name its directory, in milliseconds. */
+/** How long to wait for the process on the port to report which data directory it uses, in milliseconds. */
 const answerMsMax = 30_000;
-/** One for all calls, so that a process leaves only one file, however often it opens and closes. */
+/** Shared by all calls of `shareStore`, because each `SharedLeases` leaves a file in the data directory. */
 let ownLeases: SharedLeases | undefined;
 
 /** Connects to the machine's node, and runs it whenever no other process does. */
@@ -49,11 +50,13 @@ export async function shareStore(
   let store = await tryOpen(starting);
   if (store === undefined) await checkForTakeover(options, settings);
   const endMs = performance.now() + answerMsMax;
-  // Otherwise the client would use the store of another application, until that one stops.
+  // The port or the directory is taken if `store` is undefined. Check that the node on the port uses our directory, so
+  // that the client does not connect to the store of another application.
   for (let before: PortOwner | undefined; store === undefined; ) {
     const owner = await askPortOwner(host, port, options.directory, starting);
     starting?.throwIfAborted();
-    // If the port is free and the node cannot be opened, another process has the directory, and this one waits for it.
+    // `nobody` twice in a row means that the port is free, yet `tryOpen` failed in between. So another process has
+    // locked the directory. Stop checking here; `takeTurns` below keeps trying.
     if (owner === 'same directory' || (owner === 'nobody' && before === 'nobody')) break;
     if (owner === 'other' || performance.now() > endMs)
       throw new InvalidArgumentError(describeOtherOwner(options));
@@ -62,7 +65,7 @@ export async function shareStore(
     before = owner;
   }
   await leases.register(options.directory);
-  // The caller may have stopped waiting, and could then never close the node.
+  // If the caller has aborted meanwhile, close the node here, because the caller gets no handle to close it.
   if (starting?.aborted) await store?.close();
   starting?.throwIfAborted();
   const takeTurns = async () => {
@@ -89,7 +92,8 @@ export async function shareStore(
   };
   const turns = takeTurns();
   const close = async (limit?: CloseOptions) => {
-    // Until its work has ended, this process takes the node over from one that closes sooner.
+    // Close the client before ending `takeTurns`. The client's remaining work needs the node, so this process must
+    // still be able to take it over from a process that closes sooner.
     await client.close(limit);
     ending.abort();
     await turns;
@@ -137,7 +141,7 @@ async function stayConnected(host: string, port: number, signal: AbortSignal): P
   const socket = await tryConnect(host, port);
   if (socket === undefined) return undefined;
   const startMs = performance.now();
-  // HTTP/2, because a node that shuts down ends such a connection at once, but waits for a silent one.
+  // Use HTTP/2: a closing node ends an HTTP/2 session at once, but waits for a connection that has sent nothing.
   const { connect } = process.getBuiltinModule('node:http2');
   const session = connect('http://localhost', { createConnection: () => socket }).on('error', () => {});
   await once(socket, 'close', { signal }).catch(() => {});

@@ -10,7 +10,7 @@ import type {
 } from '@synod/telemetry';
 import type { HandlerOptions, RequestHandler } from './request-handler.js';
 
-/** What a node offers to operators beyond its measurements, which are always on. */
+/** Optional monitoring features of a node. Status and metrics are always available. */
 export interface MonitoringOptions {
   /**
    * URL at which operators reach this node's `requestHandler`, such as `http://10.0.0.1:8080/ops`. The other nodes learn
@@ -26,7 +26,7 @@ export interface MonitoringOptions {
   readonly traces?: boolean | undefined;
 }
 
-/** The part of a node that `open` of `synod` and `embed` of `@synod/etcd-server` have in common. */
+/** The interface shared by the nodes that `open` (in `synod`) and `embed` (in `@synod/etcd-server`) return. */
 export interface ApplicationNode {
   /** Id of this node. */
   readonly id: NodeId;
@@ -83,8 +83,8 @@ export interface ApplicationNode {
   explain(options?: CallOptions): Promise<ExplainDocument>;
 
   /**
-   * Says whether a majority of the voters would still work without a node. Ask before each step of a deploy. It reserves
-   * nothing, so stop one node at a time. Takes up to two seconds.
+   * Says whether a majority of the voters would still work without a node. Ask before each step of a deploy. Two nodes
+   * that ask at the same time can both get a yes, so stop one node at a time. Takes up to two seconds.
    *
    * @param id - Default: this node.
    * @throws SynodError `NODE_NOT_FOUND` if no such node is known.

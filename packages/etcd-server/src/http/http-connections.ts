@@ -1,7 +1,7 @@
 /**
- * Limits the connections of an HTTP server. When there are too many, one whose client has not authenticated is closed,
- * or else the one that has been idle longest. So unauthenticated clients cannot block others, and nobody affects the
- * requests in flight of authenticated clients.
+ * Limits the connections of an HTTP server. At the limit, it makes room by closing an unauthenticated connection or, if
+ * there is none, the connection that has been idle longest. So unauthenticated clients cannot block others, and a new
+ * connection never interrupts a request of an authenticated client.
  */
 import type { Socket } from 'node:net';
 import { AnonymousConnections, tcpOf } from '@synod/node/internal';
@@ -21,7 +21,7 @@ export class HttpConnections {
     this.#connectionsMax = connectionsMax;
     this.#onRefused = onRefused;
     const onCrowdedOut = () => onRefused('CONNECTION_CROWDED_OUT');
-    // Node.js closes an idle HTTP/1.1 connection a little after the time that it has announced.
+    // `deadlineMs` has a margin, because Node.js keeps an idle HTTP/1.1 connection a little longer than `keepAliveMs`.
     this.anonymous = new AnonymousConnections({
       headerBytesMax,
       deadlineMs: keepAliveMs + 5000,

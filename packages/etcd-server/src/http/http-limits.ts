@@ -4,8 +4,8 @@ import { InvalidArgumentError } from '@synod/core';
 import { descriptorLimit, memoryShare } from '@synod/node/internal';
 
 /**
- * Returns the limits on one body, and on all bodies in flight, under which every message of a size is accepted. JSON
- * contains bytes as base64, which needs 4 characters for 3 bytes.
+ * Returns the size limits for one request body and for all bodies in flight. They leave room for a message of
+ * `messageBytesMax` bytes sent as JSON, where base64 needs 4 characters for 3 bytes.
  */
 export function bodyLimits(messageBytesMax: number): { bodyBytesMax: number; bodiesBytesMax: number } {
   const bodyBytesMax = Math.ceil((messageBytesMax * 4) / 3);

@@ -18,7 +18,7 @@ export interface ListenAddress {
   readonly schemes?: readonly ('http' | 'https')[];
 }
 
-/** Connections that may wait to be accepted. Beyond Node's default of 511, clients of a burst would wait for seconds. */
+/** Length of the accept queue. With Node's default of 511, a burst of connections makes clients wait for seconds. */
 const backlog = 4096;
 /** First byte of a TLS handshake (RFC 8446 §5.1). */
 const tlsHandshakeType = 22;
@@ -34,9 +34,10 @@ export async function listenOn(
 ): Promise<Server> {
   // Keep-alive probes detect that a client's machine has disappeared, so that the client's watches are closed.
   const keepAlive = { keepAlive: true, keepAliveInitialDelay: 60_000 };
-  // Without the pause, Node.js counts a connection whose first read is refused for ever, and the server never closes.
+  // `pauseOnConnect` avoids a problem in Node.js: if the first read of an unpaused connection is refused, Node.js
+  // counts the connection as open for ever, and `server.close` never completes.
   const server = new Server({ noDelay: true, pauseOnConnect: true, ...keepAlive }, (socket) => {
-    // A connection that was reset while it waited has no address, but its requests could still be read.
+    // Drop a connection that was reset in the accept queue. Its requests are still readable, but it has no address.
     if (path === undefined && socket.remoteAddress === undefined) socket.destroy();
     else accept(socket);
   });

@@ -31,7 +31,7 @@ export interface HandlerOptions {
  */
 export type RequestHandler = (request: IncomingMessage, response: ServerResponse, next?: () => void) => void;
 
-/** Bodies are descriptions of one member, and values that an operator sets. */
+/** The limit is small, because a body holds only the description of one member, or a value that an operator sets. */
 const bodyBytesMax = 16 * 1024;
 const bodiesBytesMax = 64 * bodyBytesMax;
 
@@ -66,9 +66,9 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
       else endWith(node.ended, outgoing);
     } catch (error) {
       const refused = applicationErrorOf(error, incoming);
-      // Deferred, so that an error of the application is not turned into a rejected promise.
+      // Defer `next`, so that an exception in the application's next handler does not reject the promise of `handle`.
       if (refused.code === 'ROUTE_NOT_FOUND' && next !== undefined) return queueMicrotask(next);
-      // A failure of these routes says nothing about the clients of the application.
+      // Do not count 5xx errors as refusals: a failed operator request does not mean that clients are affected.
       if (refused.status < 500)
         observer.traffic.refusal(refused.code, incoming.socket.remoteAddress, () => refused.message);
       sendError(outgoing, refused, true);
@@ -93,7 +93,7 @@ function targetBelow(base: string, incoming: IncomingMessage): string {
   throw new RestError({ code: 'ROUTE_NOT_FOUND', message: `unknown path: the routes are below ${base}/` });
 }
 
-/** Ends a stream with the node. Otherwise it would keep the application's server from closing. */
+/** Ends a stream when the node ends, because an open stream would keep the application's server from closing. */
 function endWith(ended: AbortSignal, stream: ServerResponse): void {
   if (ended.aborted) stream.end();
   else if (!stream.writableEnded && !stream.destroyed)

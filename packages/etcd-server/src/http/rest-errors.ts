@@ -84,8 +84,8 @@ export function restErrorOf(error: unknown): RestError {
 }
 
 /**
- * Like {@link restErrorOf}, for a node in an application. Tells the program `synod`, whose requests have a time limit in
- * a header, why a route is missing.
+ * Like {@link restErrorOf}, for a node embedded in an application. Such a node lacks some routes. If the `synod` CLI
+ * requests one of them, the error explains why it is missing. The CLI is recognized by its `Synod-Timeout-Ms` header.
  */
 export function applicationErrorOf(error: unknown, { headers, url = '' }: IncomingMessage): RestError {
   const refused = restErrorOf(error);

@@ -1,4 +1,7 @@
-/** The reads of keys, history and leases from the local state of a store. */
+/**
+ * Reads keys, history and leases from the local state of a store. The methods named `...InSteps` are generators that
+ * yield about once per millisecond, so that other work, including commands, can run between their steps.
+ */
 import { ByteReader, type Bytes, InvalidArgumentError, type LogIndex, type Steps } from '@synod/core';
 import { invariant, parseInteger } from '@synod/core/toolkit';
 import { finishSteps } from '@synod/node/internal/tasks';
@@ -67,8 +70,8 @@ export abstract class KvQueries {
   }
 
   /**
-   * Like {@link range}, in steps. The result is the one at the time of the first step, whatever is applied, compacted
-   * or restored between the steps.
+   * Like {@link range}, but runs in steps. The result reflects the state at the first step, even if the store is
+   * changed, compacted or restored between the steps.
    */
   *rangeInSteps(request: RangeRequest): Steps<RangeResponse> {
     const { keys, revision } = this.store;
@@ -78,7 +81,7 @@ export abstract class KvQueries {
   }
 
   /**
-   * Runs a transaction without writes, in steps. It sees one state, whatever is applied between the steps.
+   * Runs a read-only transaction in steps. Commands that are applied between the steps do not affect the result.
    *
    * @param transaction - Compares, ranges and nested transactions.
    * @throws {@link CommandRefusedError} when it would be refused as a command.
@@ -93,7 +96,10 @@ export abstract class KvQueries {
     return result;
   }
 
-  /** Like {@link queryInSteps} for the keys under the name of a lock. May leave out all but its holders and waiters. */
+  /**
+   * Like {@link queryInSteps}, for a query that lists the keys under a lock's prefix. The result may omit keys that do
+   * not represent a holder or a waiter of the lock.
+   */
   *lockQueryInSteps(transaction: Transaction<Uint8Array>): Steps<TransactionResult> {
     const { store } = this;
     return yield* store.keys.log.pinned(
@@ -105,9 +111,9 @@ export abstract class KvQueries {
    * Iterates lazily over past changes, in the order of their revisions. Do not use the iterator after the next `apply`.
    *
    * @param revision - The first revision; may be in the future.
-   * @param mayMatter - Selects changes by their key before they are decoded, which may leave a revision without
-   * changes. Only an optimization: a large revision always has all its changes.
-   * @throws {@link CommandRefusedError} `COMPACTED` when it is below {@link KvStateMachine.compactRevision}.
+   * @param mayMatter - Filters changes by key before they are decoded, so a revision may be yielded with no changes.
+   * This is only an optimization: the filter is ignored if a revision has very many or very large changes.
+   * @throws {@link CommandRefusedError} `COMPACTED` when `revision` is below {@link KvStateMachine.compactRevision}.
    */
   changesSince(revision: number, mayMatter?: (key: Uint8Array) => boolean): Iterable<RevisionChanges> {
     if (parseInteger(revision, 'revision', 0) < this.store.keys.log.compactRevision)
@@ -158,7 +164,7 @@ export abstract class KvQueries {
     return this.store.leases.granted.get(id)?.ttlSeconds;
   }
 
-  /** Returns the last checkpoint of a lease (see the command `checkpointLeases`), or 0 if it has none. */
+  /** Returns how much of a lease's TTL had elapsed when the leader last stored this time (`checkpointLeases`), or 0. */
   leaseUsedMs(id: bigint): number {
     return this.store.leases.granted.get(id)?.usedMs ?? 0;
   }
@@ -177,8 +183,8 @@ export abstract class KvQueries {
   }
 
   /**
-   * Returns all keys that a lease has at the first step, in ascending order. Start it only while
-   * {@link KvStateMachine.isApplying} is false, because a command may have attached only some of its keys.
+   * Returns the keys of a lease in ascending order, as they are when the generator starts. Do not start it while
+   * {@link KvStateMachine.isApplying} is true, because a partly applied command may still have keys to attach.
    */
   *leaseKeysInSteps(id: bigint): Steps<readonly Bytes[]> {
     return keyList(yield* this.store.leases.keysInSteps(id));

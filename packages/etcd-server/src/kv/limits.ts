@@ -3,8 +3,8 @@
 const mebibyte = 1024 * 1024;
 
 /**
- * The limits of the store. They decide the results of commands, which are applied again after a restart, so they never
- * change. A server checks its own, lower limits before it proposes a command.
+ * The limits of the store. They must never change, because a command that is replayed after a restart must have the
+ * same result as before. A server checks its own, lower limits before it proposes a command.
  */
 export const kvLimits = {
   /** Maximum length of a key in bytes. */
@@ -18,11 +18,12 @@ export const kvLimits = {
    */
   operationsMax: 4096,
   /**
-   * Maximum number of keys in all ranges that one transaction reads. Counts the ranges of compares, range operations and
-   * deletions with `prevKv`. A range operation counts as at most `limit` keys, unless it has sorting, filters or a
-   * `revision`. A key that the transaction writes is counted once for each range operation that follows the write.
-   * Without this limit, one small command could exhaust the heap of every node. Does not apply to queries outside
-   * transactions.
+   * Maximum number of keys in all ranges that one transaction reads. Without this limit, one small command could
+   * exhaust the heap of every node. It does not apply to queries outside transactions.
+   * - The ranges of compares, range operations and deletions with `prevKv` are counted.
+   * - A range operation counts as at most `limit` keys plus those that the transaction has deleted before it. This cap
+   *   does not apply if it has sorting, filters or a `revision`.
+   * - A key that the transaction puts can count once for each range operation that follows the put.
    */
   scannedKeysMax: 4_000_000,
   /**

@@ -6,7 +6,7 @@ import { isStepFull } from '@synod/node/internal/tasks';
 const eagerLengthMax = 4096;
 
 /**
- * Returns the items in a stable order, by merge sort. Uses `items` as working memory.
+ * Sorts the items with a stable merge sort, and returns the result. Overwrites `items` as working memory.
  *
  * @param bytesOf - Returns how many bytes a comparison with an item may read.
  */

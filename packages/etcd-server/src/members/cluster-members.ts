@@ -1,6 +1,6 @@
 /**
- * Implements etcd's membership API on top of the member service. Roles and transport addresses are in the log's
- * membership; names and URLs are in the store's metadata. A member that is added as a voter starts as a learner. The
+ * Implements etcd's membership API on top of `node.members`. Roles and transport addresses are in the consensus
+ * configuration; names and URLs are in the store's metadata. A member that is added as a voter starts as a learner. The
  * leader promotes it once it has caught up. So adding a member that never starts cannot cause a loss of quorum.
  */
 import { isSynodError, type LogIndex, type Member, type NodeId } from '@synod/core';
@@ -53,15 +53,17 @@ export class ClusterMembers {
   }
 
   /**
-   * An unsigned 64-bit id, the same on all nodes; 0 until a new node knows its epoch. It changes with each restore or
-   * recovery, from which clients learn of the new epoch. Otherwise it depends only on the name, as in etcd.
+   * The cluster's unsigned 64-bit id, the same on all nodes. At first it depends only on the cluster's name, as in
+   * etcd. Each restore or recovery begins a new epoch (a new history of the cluster) and changes the id, so that
+   * clients can notice. It is 0 until a new node knows its epoch.
    */
   get clusterId(): bigint {
     const { cluster, epoch } = this.#node;
     const { awaitsEpoch, deferredEpoch = '' } = this.#kv.machine;
     if (epoch === undefined || awaitsEpoch) return 0n;
     if (this.#clusterId?.deferredEpoch !== deferredEpoch) {
-      // Founders that were prepared separately know only the first ten characters of their epoch from the start.
+      // Use only the first ten characters of the epoch. If the data of each founding member was restored separately,
+      // the members know only this prefix when they start.
       const name = recoveriesOf(epoch) === 0 ? cluster : `${cluster} ${epoch.slice(0, 10)}${deferredEpoch}`;
       this.#clusterId = { deferredEpoch, id: numericIdOf(name) };
     }
@@ -109,7 +111,7 @@ export class ClusterMembers {
       throw etcdError('memberNotEnoughStarted');
     await this.#change({ type: 'remove', id });
     if (id === this.#node.id) return;
-    // The removal is complete even if the member's metadata remains.
+    // Delete the member's metadata. A failure is ignored, because the member has already been removed.
     this.#write(id, Object.fromEntries(fields.map((field) => [field, undefined]))).catch(() => {});
   }
 
@@ -154,7 +156,7 @@ export class ClusterMembers {
   async publish(name: string, urls: readonly string[]): Promise<void> {
     const { id } = this.#node;
     const clientURLs = urls.join(' ');
-    // The peer URLs of a founder come from its flags, which members that join later do not have.
+    // Store the peer URLs too. A founder's URLs come from command-line flags, which members added later cannot see.
     const peerURLs = this.describe(id).peerURLs.join(' ');
     if (this.#read(id, 'name') !== name || this.#read(id, 'clientURLs') !== clientURLs)
       await this.#write(id, {

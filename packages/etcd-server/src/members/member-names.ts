@@ -1,7 +1,7 @@
 /**
- * Translates between the hexadecimal ids of etcd members and their names. A node translates at its REST interface and in
- * its events, so gateways, the dashboard and commands see only names. For the offline commands, it also saves the names
- * in its data directory and its recording.
+ * Translates between the hexadecimal ids of etcd members and their names. A node translates at its REST interface and
+ * in its events, so gateways, the dashboard and commands see only names. For the offline commands, it also saves the
+ * names in its data directory and in its recording (the trace that is used for replay).
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -9,19 +9,21 @@ import { isNodeId, type NodeId } from '@synod/core';
 import type { MemberRequest } from '@synod/node/internal';
 import { RestError, restErrorOf } from '../http/rest-errors.js';
 
-/** The file in a data directory that has the text of {@link MemberNames.toString}. */
+/** Name of the file in a data directory that stores the names, in the format of {@link MemberNames.toString}. */
 export const namesFile = 'member-names';
-/** Tag at the start of the notes in a recording that have the same text. */
+/** Prefix of the notes in a recording that list the names, in the same format as `namesFile`. */
 export const namesNote = 'MEMBER_NAMES ';
 
-/** Fields that programs compare across nodes, so they must not depend on the names that a node knows. */
+/** Fields whose ids are not translated. Programs compare them across nodes, and nodes may know different names. */
 const untranslated: readonly string[] = ['memberId', 'founders'];
 
 /** The names of the members at one time. */
 export class MemberNames {
   readonly #names = new Map<NodeId, string>();
 
-  /** @param members - A member keeps its id if its name is not unique, or is not valid as the id of a node. */
+  /**
+   * @param members - A member's id is not translated if its name is not unique, or is not valid as the id of a node.
+   */
   constructor(members: readonly { readonly id: NodeId; readonly name: string }[]) {
     for (const { id, name } of members) {
       const isUnique = members.every(
@@ -31,12 +33,12 @@ export class MemberNames {
     }
   }
 
-  /** Returns the names that a node has saved in its data directory. Without them, members keep their ids. */
+  /** Returns the names that a node has saved in its data directory. If there are none, no id is translated. */
   static async read(directory: string): Promise<MemberNames> {
     return MemberNames.parse(await readFile(join(directory, namesFile), 'utf8').catch(() => ''));
   }
 
-  /** Reads texts of {@link MemberNames.toString}. If they have several names for one id, the last one counts. */
+  /** Parses one or more outputs of {@link MemberNames.toString}. If an id has several names, the last one wins. */
   static parse(text: string): MemberNames {
     const pairs = [...text.matchAll(/(\S+)=([0-9a-f]{16})\b/g)];
     const names = new Map(pairs.map(([, name = '', id = '']) => [id, name]));

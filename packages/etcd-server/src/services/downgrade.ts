@@ -1,6 +1,7 @@
 /**
- * etcd's downgrade procedure. Synod's formats do not depend on the reported version, so a downgrade only lowers the
- * version of the cluster. It is complete on a member once that member reports the target version.
+ * etcd's downgrade procedure. Synod's data formats do not depend on the etcd version that it reports, so a downgrade
+ * only lowers the cluster version that clients see. A member considers the downgrade complete once its own
+ * `reportedVersion` setting is the target version.
  */
 import type { Call, Wire } from '@synod/etcd-client/internal/wire';
 import { rootOnly } from '../auth/access-control.js';

@@ -13,7 +13,7 @@ const alarmTypes = [undefined, 'NOSPACE', 'CORRUPT'] as const;
 const alarmActions = ['get', 'activate', 'deactivate'] as const;
 /** etcd reports sizes in whole pages, and never 0. */
 const pageBytes = 4096;
-/** Clients may name any member id, and every write searches the list of alarms. */
+/** Maximum number of alarms. Every write scans the list, and clients can add an alarm for any member id they invent. */
 const alarmsMax = 256;
 
 /** Creates the handlers. */

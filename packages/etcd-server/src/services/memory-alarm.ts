@@ -1,6 +1,7 @@
 /**
- * Keeps the alarm `NOSPACE` active while the memory of this node is exhausted. Every node applies every write, so a
- * follower cannot protect itself by refusing only its own clients. The alarm is a log entry, so replicas stay identical.
+ * Keeps the alarm `NOSPACE` active while the memory of this node is exhausted. Every node applies every write, so it is
+ * not enough for this node to refuse the writes of its own clients. The alarm is replicated through the log, so all
+ * nodes refuse the same writes and their states stay identical.
  */
 import type { MemoryGauge } from '@synod/node/internal';
 import type { Backend } from './backend.js';
@@ -17,19 +18,20 @@ const calmMs = 2000;
 export class MemoryAlarm {
   readonly #backend: Backend;
   readonly #memory: MemoryGauge;
-  /** Whether this object has raised the active alarm. Alarms for the quota, or from before a restart, are not cleared here. */
+  /** Whether this object raised the active alarm. It does not clear alarms for the quota or from before a restart. */
   #isOwn = false;
   #isChanging = false;
-  /** Whether the previous tick has collected the garbage. Buffers are freed a moment later. */
+  /** Whether the previous tick ran a garbage collection. Its effect shows a tick later, as buffers are freed lazily. */
   #hasCollected = false;
   /**
-   * After an operator has cleared the alarm, it returns only when the store grows beyond this size. A write must be
-   * possible, because deleted keys are freed only by a compaction at a later revision.
+   * If an operator clears the alarm, it is raised again only when the store grows beyond this size. This allows one
+   * more write. The operator may need it to create a new revision, because deleted keys are fully freed only by a
+   * compaction at a revision after their deletion.
    */
   #allowedBytes = 0;
   #pauseMs = pauseMs.first;
   #collectAtMs = 0;
-  /** The last measurement holds until this time, unless further entries are applied. */
+  /** If memory was sufficient at the applied `index`, `tick` skips measuring until `untilMs` or the next log entry. */
   #calm = { index: 0, untilMs: 0 };
 
   constructor(backend: Backend, memory: MemoryGauge) {
@@ -56,7 +58,7 @@ export class MemoryAlarm {
     }
     const { totalBytes } = this.#backend.machine.stats();
     if (isActive || totalBytes <= this.#allowedBytes) {
-      // A store that has shrunk may have ended the shortage.
+      // If the store has shrunk, the shortage may have ended. Collect garbage soon to find out.
       if (totalBytes < this.#allowedBytes) {
         this.#pauseMs = pauseMs.first;
         this.#collectAtMs = nowMs + pauseMs.first;
@@ -69,7 +71,10 @@ export class MemoryAlarm {
     } else this.#collect(nowMs, pauseMs.first);
   }
 
-  /** Garbage must neither raise the alarm nor keep it active, and V8 rarely collects while writes are refused. */
+  /**
+   * Forces a garbage collection, so that garbage neither raises the alarm nor keeps it active. V8 rarely collects by
+   * itself while writes are refused.
+   */
   #collect(nowMs: number, nextPauseMs: number): void {
     this.#memory.collect();
     this.#hasCollected = true;

@@ -1,9 +1,9 @@
-/** Ends the alarm `NOSPACE` without an operator: the setting `autoDisarm`. */
+/** Implements the setting `autoDisarm`: clears the alarm `NOSPACE` automatically when there is space again. */
 import type { Backend } from './backend.js';
 
 const intervalMs = 500;
 
-/** Frees the history of a full store, and clears the alarms whose cause has ended. */
+/** Returns a tick function that compacts a full store, and clears `NOSPACE` when there is space again. */
 export function spaceRecovery(backend: Backend): (nowMs: number) => void {
   let nextMs = 0;
   return (nowMs) => {
@@ -26,13 +26,14 @@ async function recover(backend: Backend): Promise<void> {
   // Deleted values take space until the history is discarded.
   if (node.isLeader && machine.historyBytes > 0 && Number.isFinite(machine.historyLimit))
     await backend.compact();
-  // Without room for the write that was refused, its next attempt would raise the alarm again.
+  // Keep the alarm until there is room for the refused write, because its retry would raise the alarm again.
   const roomBytes = Math.max(backend.refusedBytes, settings.quotaBytes / 100);
   if (backend.exceedsQuota(Math.min(roomBytes, settings.quotaBytes / 2))) return;
   if (settings.memoryAlarm && node.platform.memory?.shortage()?.isExhausted) return;
   await backend.setAlarm('NOSPACE', false);
   if (!node.isLeader) return;
-  // Only a member knows its own quota and memory. The leader acts for those that are down or were removed.
+  // Each member clears its own alarm, because only that member knows its quota and memory. Members that are down or
+  // were removed cannot do so, so the leader clears their alarms.
   const { connected, engine } = node.status();
   const running = engine.membership.members.filter(({ id }) => id === node.id || connected.includes(id));
   for (const { member } of machine.alarms)

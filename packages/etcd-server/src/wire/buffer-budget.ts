@@ -22,8 +22,8 @@ export const tooManyResponses = new RpcError(
 export const freeBytes = 4096;
 
 /**
- * When the budget is exhausted, a call may hold its bytes for `graceMs` plus the time needed to transfer them at
- * `bytesPerMsMin`.
+ * When the budget is exhausted, stalled calls are reset. A call is stalled if it has held its bytes for longer than
+ * `graceMs` plus the time needed to transfer them at `bytesPerMsMin`.
  */
 const graceMs = 2_000;
 const bytesPerMsMin = 8 * 1024;

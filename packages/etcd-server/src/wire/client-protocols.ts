@@ -16,15 +16,15 @@ import { healthService, reflectionService } from './standard-services.js';
 
 /** Options of {@link ClientProtocols}. */
 export interface ClientProtocolsOptions extends Http2Options, CallListeners {
-  /** Identify the clients of each protocol. Default: all are known. */
+  /** Authenticates the clients of each protocol. Default: all clients count as authenticated. */
   readonly callers?: { readonly grpc: Callers; readonly json: Callers } | undefined;
   /** The handlers. */
   readonly services: EtcdServices;
   /** Returns the status for gRPC health checks. */
   readonly isServing: () => boolean;
   /**
-   * Until this promise resolves, new gRPC connections get no handshake, so that clients use their other endpoints or
-   * wait, as with a starting etcd. Default: no wait.
+   * Until this promise resolves, new gRPC connections get no handshake. Clients meanwhile wait or use their other
+   * endpoints, as they do while etcd starts. Default: no wait.
    */
   readonly started?: Promise<void> | undefined;
   /** Maximum size of a request message in the protobuf encoding. Default 2 MiB. */
@@ -47,7 +47,7 @@ export class ClientProtocols {
   readonly #host: CallHost;
   readonly #http2: Http2Server;
   readonly #gateway: JsonGateway;
-  /** Connections whose protocol is not known yet, or that wait for the start. */
+  /** Connections whose protocol is not known yet, or that wait for `options.started`. */
   readonly #undecided = new Set<Socket>();
   readonly #started: Promise<void> | undefined;
 
@@ -57,7 +57,7 @@ export class ClientProtocols {
       requests: new BufferBudget(options.requestsBytesMax ?? memoryShare(1 / 16, 128 * mebibyte)),
       responses: new BufferBudget(options.responsesBytesMax ?? memoryShare(1 / 4, 512 * mebibyte)),
       anonymous: {
-        // Enough for a login with the longest name.
+        // Enough for a login request with the longest allowed user name.
         messageBytesMax: 8 * 1024,
         requests: new BufferBudget(memoryShare(1 / 16, 64 * mebibyte)),
         responses: new BufferBudget(memoryShare(1 / 64, 16 * mebibyte)),
@@ -93,12 +93,12 @@ export class ClientProtocols {
   }
 
   /**
-   * Exempts the streams of the JSON gateway from a server's `requestTimeout`. {@link ClientProtocols.attach} includes
-   * this.
+   * Exempts the streams of the JSON gateway from a server's `requestTimeout`. {@link ClientProtocols.attach} already
+   * calls this method.
    */
   keepStreamsOpen(server: Server): void {
-    // Node.js closes a connection whose request takes longer than `requestTimeout`, unless this event has a listener.
-    // The listeners that the server has would close it too.
+    // When a request exceeds `requestTimeout`, Node.js emits `clientError`, and closes the connection if `emit` returns
+    // false. The server's existing listeners would close it too. So wrap `emit` to swallow this event for streams.
     const emit = server.emit.bind(server);
     server.emit = (event: string, ...args: unknown[]): boolean => {
       const [error, socket] = args as [NodeJS.ErrnoException, Socket];
@@ -125,7 +125,7 @@ export class ClientProtocols {
     visitInSlices(systemScheduler, this.#host.streams, (call) => call.end(serverStopped));
   }
 
-  /** Describes a limit on concurrent calls that is reached. Further calls then wait without an error. */
+  /** Returns a message if a limit on concurrent calls has been reached. Further calls then wait without an error. */
   describeFull(): string | undefined {
     const [full] = this.#http2.full;
     if (full !== undefined)
@@ -181,14 +181,16 @@ const ALPNProtocols = Buffer.from('\x08http/1.1\x02h2');
 function divertHttp2(server: http.Server, undecided: Set<Socket>, onHttp2: (socket: Socket) => void): void {
   const event = server instanceof tls.Server ? 'secureConnection' : 'connection';
   if (event === 'secureConnection') Object.assign(server, { ALPNProtocols });
-  // All HTTP and HTTPS servers share this listener. On a new server, it is the only one.
+  // Node.js uses the same function to serve HTTP/1.1 connections on all HTTP(S) servers. Get that function from a new
+  // server, where it is the only `connection` listener.
   const [serveHttp1] = http.createServer().listeners('connection') as ((socket: Socket) => void)[];
   if (serveHttp1 === undefined)
     throw new SynodError({
       code: 'UNSUPPORTED',
       message: 'the etcd API needs Node.js: the HTTP server of this runtime does not expose its connections',
     });
-  // HTTP/2 paces its frames itself.
+  // Remove the listeners that serve and throttle (`paceInput`) every connection. They are called below for HTTP/1.1
+  // only, because an HTTP/2 session throttles itself.
   server.off(event, serveHttp1).off(event, paceInput);
   server.on(event, (socket: Socket) => {
     if (socket.destroyed) return;

@@ -1,4 +1,8 @@
-/** The HTTP/2 connections of a server: the memory of their streams, and the routing of each stream. */
+/**
+ * The HTTP/2 connections of a server. Routes each stream to its handler, and limits the memory of all streams. A
+ * connection is "anonymous" until its client has authenticated (if that is required), and "known" afterwards. The two
+ * kinds have separate memory budgets.
+ */
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { RpcError, rpcErrorOf, status } from '@synod/etcd-client/internal/wire';
@@ -17,15 +21,21 @@ export interface Http2Options {
    * calls wait. Default: no limit.
    */
   readonly streamsMax?: number | undefined;
-  /** Memory for open HTTP/2 streams, in bytes. Default 512 MiB for about 120,000 calls, or an eighth of the memory limit if that is less. */
+  /**
+   * Memory for open HTTP/2 streams, in bytes. Default 512 MiB (about 120,000 calls), or an eighth of the memory limit
+   * if that is less.
+   */
   readonly streamsBytesMax?: number | undefined;
   /** Called before each gRPC call. To refuse the call, throw an {@link RpcError}. */
   readonly authorize?:
     | ((headers: { readonly authorization: string | undefined }, socket: Socket) => void)
     | undefined;
-  /** Called for a stream that is refused before it becomes a call, with a refusal code of the diagnosis. */
+  /** Reports a stream that is refused before its call starts. `code` is for diagnostics, such as `UNSUPPORTED`. */
   readonly onRefusal?: ((code: string, message: string, address?: string) => void) | undefined;
-  /** Whether `authorize` refuses a client that shows nothing. Otherwise a connection can be known before its first call. */
+  /**
+   * Whether `authorize` requires a token. If not, the server tries to authenticate each connection as soon as it is
+   * accepted, without waiting for its first call.
+   */
   readonly needsToken?: boolean | undefined;
   /**
    * Called when an idle HTTP/2 connection opens a stream. It returns a function to call when the connection is idle
@@ -47,7 +57,7 @@ interface Connection {
 
 /** Estimated memory of a stream besides its headers and buffers. */
 const streamBytes = 4096;
-/** The same for an anonymous stream, with the bytes that a call may always hold in each direction. */
+/** Like `streamBytes`, for an anonymous stream. Adds the 4 KiB that a call may always buffer in each direction. */
 const anonymousStreamBytes = 3 * streamBytes;
 const lingerMs = 100;
 const keepAliveMs = 30_000;

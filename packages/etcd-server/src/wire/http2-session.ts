@@ -53,16 +53,20 @@ const receiveWindowBytes = 4 * 1024 * 1024;
 const int31Max = 2 ** 31 - 1;
 /** Maximum size of the frames of a header block. Huffman coding can make headers almost four times as long. */
 const blockBytesMax = 4 * headerBytesMax;
-/** What an empty frame counts towards that limit, since no client needs many of them. */
+/** An empty frame counts as this many bytes towards `blockBytesMax`, so that a client cannot send many of them. */
 const emptyFrameBytes = blockBytesMax / 8;
-/** What frames cost a client that has not authenticated. Its credit suffices for the start of its second call. */
+/**
+ * Amounts that a frame and a new stream deduct from the small credit of an unauthenticated client. Once the credit is
+ * spent, the client's input gets a lower priority. With these amounts, that happens by the start of its second call.
+ */
 const creditBytes = { frame: 256, stream: 2048 };
 const priorityBytes = 5;
-/** Number of reset streams for which frames that were already in flight are ignored (§5.1). */
+/** Number of reset streams to remember, in order to ignore their frames that were still in flight (§5.1). */
 const resetIdsMax = 1024;
 /**
- * Clients choose the ids of streams, and V8 hashes numbers without a seed. Multiplying ids by a secret odd number keeps
- * them distinct and prevents chosen collisions, at a lower cost than `seededKey`.
+ * Stream ids are multiplied by this secret number to form the keys of `#streams`. Clients choose the ids, and V8 hashes
+ * numbers without a seed, so a client could otherwise force hash collisions. An odd factor keeps the keys distinct.
+ * This is cheaper than converting the ids to strings, which V8 hashes with a seed.
  */
 const idFactor = 2 * randomInt(2 ** 30) + 1;
 /** Time for the client to send its preface, and to close a connection that the server has ended. */
@@ -89,7 +93,7 @@ export class Http2Session implements StreamOwner {
   #block: OpenBlock | undefined;
   #hasPreface = false;
   #hasSettings = false;
-  /** Whether received frames wait for a later turn of the event loop, or for `#opening`. */
+  /** Whether frame handling waits for a later turn of the event loop, or for a new stream's handler (`#opening`). */
   #isWaiting = false;
   #opening: Promise<void> | undefined;
   #lastId = 0;
@@ -160,7 +164,7 @@ export class Http2Session implements StreamOwner {
     this.#endIfDrained();
   }
 
-  /** Handles received frames for as long as this turn of the event loop has time. */
+  /** Handles received frames until the scheduler's time budget for this turn of the event loop is used up. */
   #receive(): void {
     this.#opening = undefined;
     this.#isWaiting = !schedulerOf(this.#socket).hasTime();
@@ -196,7 +200,7 @@ export class Http2Session implements StreamOwner {
     return true;
   }
 
-  /** Handles complete frames until the time is up, and returns their length. */
+  /** Handles complete frames until the session has to wait (`#isWaiting`). Returns the number of bytes consumed. */
   #readFrames(bytes: Buffer): number {
     let at = 0;
     while (at + frameHeaderBytes <= bytes.length && !this.#isWaiting) {
@@ -266,7 +270,8 @@ export class Http2Session implements StreamOwner {
     // Every block is decoded, even that of a refused stream, because any block can change the header table.
     const list = this.#decoder.decode(parts.length === 0 ? part : Buffer.concat([...parts, part]));
     if (id > this.#lastId) this.#openStream(id, list);
-    // A stream id is used only once, so these must be trailers (§5.1.1, §8.1). Pseudo-headers would come first.
+    // Stream ids are not reused, so a block with an old id must be trailers (§5.1.1, §8.1). Trailers must have no
+    // pseudo-headers. Checking the first field is enough, because pseudo-headers precede all other fields.
     else check(endsStream && !list.isMalformed && list.fields[0]?.kind !== 'pseudo');
     if (endsStream) this.#handleData(flags.endStream, id, Buffer.alloc(0));
   }

@@ -27,7 +27,7 @@ interface StreamListeners {
 
 function ignore(): void {}
 
-/** A stream. It has one listener for each event, because an `EventEmitter` for each call is slow. */
+/** A stream. It allows only one listener per event, because creating an `EventEmitter` for each call is slow. */
 export class Http2Stream {
   readonly listeners: StreamListeners = { data: ignore, end: ignore, drain: ignore, close: ignore };
   readonly id: number;
@@ -81,7 +81,7 @@ export class Http2Stream {
     this.writableLength += bytes.length;
     this.#send();
     const waiting = this.#queue.at(-1);
-    // A small buffer is a slice of Node's buffer pool, and would keep the whole slab alive while it is queued.
+    // Copy a small buffer that stays queued. It is a slice of Node's buffer pool, and would keep the whole slab alive.
     if (waiting !== undefined && waiting.size < Buffer.poolSize)
       waiting.bytes = new Uint8Array(waiting.bytes);
     this.#needsDrain ||= this.writableLength >= highWaterBytes;

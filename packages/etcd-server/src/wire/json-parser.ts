@@ -1,23 +1,23 @@
 /**
- * Parses JSON (RFC 8259) in steps. `JSON.parse` cannot be interrupted, takes hundreds of milliseconds for some choices
- * of field names, and rounds the lease ids that clients send as numbers.
+ * Parses JSON (RFC 8259) in short steps, between which other work can run. `JSON.parse` cannot be interrupted, takes
+ * hundreds of milliseconds for crafted field names, and rounds the 64-bit lease ids that clients send as numbers.
  */
 import type { Steps } from '@synod/core';
 import { tooManyOperations } from '@synod/etcd-client/internal/wire';
 import { isStepFull } from '@synod/node/internal/tasks';
 
-/** `JSON.parse` is faster, and takes about a millisecond at most for a text of this length. */
+/** Texts up to this length can go to the faster `JSON.parse`, which takes at most about a millisecond for them. */
 const shortLengthMax = 4096;
 /** Limits the use of the stack. Only transactions can be nested deeply. */
 const depthMax = 1000;
 /** A number, a literal or any other character. The token is empty at the end of the text. */
 const tokenPattern = /[ \t\r\n]*([-+.\w]+|.?)/sy;
-/** A part of a string. Matching millions of escapes at once would need a large stack for backtracking. */
+/** Matches a string in parts, because millions of escapes in one match would need a large stack for backtracking. */
 const stringPattern = /(?:[ !#-[\]-\uffff]+|\\.){1,1000}/y;
 
 /**
- * Returns the value of a text. Integers of 16 to 20 digits become strings. Fields whose names no message can have may
- * be left out.
+ * Parses a JSON text. Integers of 16 to 20 digits become strings, so that they are not rounded. A field may be dropped
+ * if its name cannot occur in an etcd message.
  *
  * @throws Error when the text is malformed or nested too deeply.
  */
@@ -41,7 +41,7 @@ function* readValue(tokens: Tokens, depth: number): Steps<unknown> {
     return list;
   }
   if (!tokens.skip('{')) return tokens.scalar();
-  // Without a prototype, V8 creates no hidden class for each sequence of names.
+  // Use an object without a prototype, so that V8 does not create a hidden class for each sequence of field names.
   const object: Record<string, unknown> = Object.create(null);
   for (let count = 0; !tokens.skip('}'); count++) {
     if (count > 0) tokens.expect(',');
@@ -50,7 +50,7 @@ function* readValue(tokens: Tokens, depth: number): Steps<unknown> {
     const name = String(tokens.scalar());
     tokens.expect(':');
     const value = yield* readValue(tokens, depth + 1);
-    // Indexes and very long names can be chosen so that their hashes collide.
+    // Drop names that no message has. An attacker could choose numeric or very long names whose hashes collide.
     if (/^[a-z]\w{0,63}$/i.test(name)) object[name] = value;
   }
   return object;

@@ -1,6 +1,7 @@
 /**
- * Encodes a large message in steps and in pieces, with the ordinary encoders applied to parts of its lists, and reuses
- * the buffers of these pieces.
+ * Encodes a large message in short steps, so that it does not block the event loop. Each step passes a part of the
+ * message, such as some elements of a list, to the ordinary encoder, and produces one piece of the output. The cost of
+ * encoding is estimated in bytes and called "weight". This file also has a pool of buffers for the pieces.
  */
 import type { Steps } from '@synod/core';
 import {
@@ -13,12 +14,12 @@ import {
 } from '@synod/etcd-client/internal/wire';
 import { encodeJson } from './json.js';
 
-/** The encoding so far. */
+/** The pieces of a message that have been encoded so far, and their total size. */
 export class Pieces {
   readonly list: (Buffer | string)[] = [];
   bytes = 0;
 
-  /** Appends a piece, or fills a place that an empty piece has reserved. Returns its position. */
+  /** Appends a piece, or replaces the empty placeholder at `position`. Returns the piece's position. */
   add(piece: Buffer | string, position = this.list.length): number {
     const bytes = typeof piece === 'string' ? Buffer.from(piece) : piece;
     this.list[position] = bytes;
@@ -83,7 +84,7 @@ export function* encodeJsonInSteps(type: MessageType, message: object, pieces: P
   pieces.add(separator === '{' ? '{}' : `${separator.slice(0, -1)}}`);
 }
 
-// In protobuf, the concatenation of messages is the message with all their fields and elements.
+// Parts can be encoded as separate messages, because protobuf merges the fields and lists of concatenated messages.
 function* writeProtobuf(type: MessageType, message: Message, pieces: Pieces): Steps<void> {
   for (const field of type.fields) {
     const value = message[field.property];
@@ -130,10 +131,10 @@ function varintOf(value: number): number[] {
   return value < 128 ? [value] : [(value % 128) + 128, ...varintOf(Math.floor(value / 128))];
 }
 
-// Allocating the buffer of a large response costs more than filling it: new memory causes page faults, and V8 starts a
-// full garbage collection for every 64 MiB of it.
+// A buffer pool. Allocating the buffer of a large response costs more than filling it: new memory causes page faults,
+// and V8 starts a full garbage collection for every 64 MiB allocated.
 
-/** Node's own pool serves shorter buffers. */
+/** Minimum size of a pooled buffer. Shorter buffers come from Node's own pool. */
 export const borrowedBytesMin = 4096;
 const borrowedBytesMax = 512 * 1024;
 const spareBytesMax = 16 * 1024 * 1024;
@@ -150,7 +151,7 @@ export function borrow(length: number): Buffer {
   let buffer = spares.get(size)?.pop();
   if (buffer !== undefined) spareBytes -= size;
   else if (spareBytes + size > spareBytesMax) {
-    // Makes room for the sizes that are needed now.
+    // The pool is full of buffers of other sizes. Empty it to make room for the sizes that are needed now.
     spares.clear();
     spareBytes = 0;
   }
@@ -166,7 +167,7 @@ export function borrowCopy(bytes: Uint8Array): Buffer {
   return copy;
 }
 
-/** Takes back the whole buffer of a view, if it was borrowed. No part of it may be used afterwards. */
+/** Puts a view's underlying buffer back into the pool, if it was borrowed. No part of it may be used afterwards. */
 export function recycle({ buffer }: Uint8Array): void {
   if (!borrowed.delete(buffer) || spareBytes + buffer.byteLength > spareBytesMax) return;
   const unused = spares.get(buffer.byteLength) ?? [];

@@ -1,4 +1,9 @@
-/** The call lifecycle for both gRPC and JSON: requests, the handler, backpressure, deadline and cancellation. */
+/**
+ * The call lifecycle for both gRPC and JSON: requests, the handler, backpressure, deadline and cancellation.
+ *
+ * A call or connection is "anonymous" if its client has yet to authenticate. A scheduler gives calls a time budget in
+ * each turn of the event loop, so large messages are decoded and encoded in short steps that can span several turns.
+ */
 import type { Socket } from 'node:net';
 import type { Steps } from '@synod/core';
 import {
@@ -45,7 +50,7 @@ export interface CallFigures extends Pick<Call, 'address' | 'timeoutMs' | 'reque
   readonly responseBytes: number;
 }
 
-/** Observes the calls of a server. The functions must not keep `call`, which changes. */
+/** Observes the calls of a server. The listeners must not keep a reference to `call`, because its fields change. */
 export interface CallListeners {
   /**
    * Called at the end of each gRPC or JSON call with its status code and error text. The code is 1 if the client has
@@ -58,13 +63,13 @@ export interface CallListeners {
   readonly onStreamed?: ((method: MethodName, call: CallFigures) => void) | undefined;
 }
 
-/** What shows who makes a call. */
+/** The parts of a call that identify the caller: its metadata, and the common name of its TLS certificate. */
 export type Credentials = Pick<Call, 'metadata' | 'commonName'>;
 
-/** Tells the clients that have authenticated from the others. A connection stays known once one of its calls was. */
+/** Tracks which connections are anonymous. A connection that has authenticated once stays authenticated. */
 export interface Callers {
   readonly anonymous: AnonymousConnections;
-  /** Checks a call on an anonymous connection. Resolves with the reason why its caller is not known, if it is not. */
+  /** Tries to authenticate a call on an anonymous connection. Resolves with the error if authentication fails. */
   identify(socket: Socket, credentials: Credentials): Promise<RpcError | undefined>;
 }
 
@@ -77,9 +82,9 @@ interface CallBudgets {
 
 /** What the calls of a server share. */
 export interface CallHost extends CallListeners, CallBudgets {
-  /** Replaces the budgets for callers that are not known. */
+  /** The separate budgets for anonymous calls. */
   readonly anonymous: CallBudgets;
-  /** Set for such a caller: the error with which its call ends if it exceeds a limit. */
+  /** Why authentication failed, for an anonymous call. If the call exceeds a size or time limit, it gets this error. */
   readonly refusal?: RpcError;
   /** The streaming calls in progress. */
   readonly streams: Set<ServerCall>;
@@ -87,7 +92,7 @@ export interface CallHost extends CallListeners, CallBudgets {
   isDraining: boolean;
 }
 
-/** Returns the host for a call, given the result of {@link Callers.identify}. */
+/** Returns `host`, or a copy with the anonymous budgets if {@link Callers.identify} has returned a `refusal`. */
 export function hostFor(host: CallHost, refusal: RpcError | undefined): CallHost {
   return refusal === undefined ? host : { refusal, ...host, ...host.anonymous };
 }
@@ -102,9 +107,9 @@ const tooManyRequests = new RpcError(status.resourceExhausted, 'etcdserver: too 
  * Limit on the queued request bytes of one stream. A stream may exceed this limit by the maximum size of one message.
  */
 const backlogBytesMax = 16 * 1024 * 1024;
-/** Time for an anonymous call, unless its handler is at work, and the memory that its handler is estimated to need. */
+/** Time limit of an anonymous call, and the estimated memory of its handler. */
 const anonymousCall = { ms: 30_000, bytes: 8 * 1024 };
-/** A message of at most this size or weight is decoded or encoded even if the turn has no time left. */
+/** A message up to this size (estimated, for a response) can be decoded or encoded even if the turn's time is up. */
 const smallBytes = 32 * 1024;
 const timeoutUnitsMs: Readonly<Record<string, number>> = {
   H: 3_600_000,
@@ -119,7 +124,7 @@ const timeoutUnitsMs: Readonly<Record<string, number>> = {
 export abstract class ServerCall implements Call, Sink<object>, Holder {
   requestBytes = 0;
   responseBytes = 0;
-  /** Estimated memory of the latest request once it is decoded. Tiny fields need a hundred times their encoded size. */
+  /** Estimated memory of the latest decoded request. With many tiny fields, it can be 100 times the encoded size. */
   protected decodedBytes = 0;
   readonly startMs = performance.now();
   protected readonly host: CallHost;
@@ -133,9 +138,9 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
   /** Set while the requests of a stream wait for a later turn of the event loop. */
   #resume: (() => void) | undefined;
   #isFull = false;
-  /** The response that is being encoded in steps, and those behind it. */
+  /** Responses that wait to be encoded. The first one is being encoded in steps. */
   readonly #unencoded: object[] = [];
-  /** Whether to end the call after these responses. */
+  /** Whether to end the call once all responses in `#unencoded` have been sent. */
   #isEnding = false;
   #isEnded = false;
   #error: RpcError | undefined;
@@ -194,7 +199,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
       this.#inputState = 'ended';
       this.#process();
     });
-    // Clients watch the health of a server without a login, for as long as they are connected.
+    // Anonymous calls get a time limit, except health watches, which clients keep open without logging in.
     if (this.host.refusal !== undefined && (this.route.group !== 'Health' || this.route.kind === 'unary'))
       this.#anonymousTimer = setTimeout(() => this.#expire(), anonymousCall.ms);
     if (this.route.kind !== 'unary') this.#guarded(() => this.#startStream());
@@ -244,7 +249,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     this.host.responses.release(this);
   }
 
-  /** Like {@link ServerCall.decode}, with a pause at the end. */
+  /** Like {@link ServerCall.decode}, but yields afterwards, so that the handler can run in a later turn. */
   protected *decodeInSteps(frame: Buffer): Steps<object> {
     const request = this.decode(frame);
     this.holdRequests(this.decodedBytes);
@@ -268,7 +273,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     if (!this.host.requests.hold(this, bytes)) throw tooManyRequests;
   }
 
-  /** Ends an anonymous call whose time is up. A login may wait longer for its turn. */
+  /** Ends an anonymous call at its time limit. A unary call whose handler is running, such as a login, may finish. */
   #expire(): void {
     if (this.#isHandling && this.route.kind === 'unary') return;
     systemScheduler.later(() => this.end(this.host.refusal));
@@ -310,9 +315,10 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     else if (hasRoom) this.#drained();
   }
 
-  /** Encodes a response while the call lasts, and counts it towards the memory budget. */
+  /** Encodes a response and counts it towards the memory budget. Stops early if the call ends. */
   *#encodeHeld(response: object, pieces: Pieces): Steps<void> {
-    // The lists of a result stay in memory until the end, with about 32 bytes for each element.
+    // Estimate the memory of the response's lists, which are kept until encoding ends. An element takes about 32 bytes,
+    // but `weightOf` counts 1024 for it, hence the division by 32.
     const listBytes = this.route.kind === 'unary' ? weightOf(this.route.response, response, 0) / 32 : 0;
     for (const _ of this.encodeInSteps(response, pieces)) {
       if (this.#isEnded) return;
@@ -371,7 +377,10 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
     }
   }
 
-  /** Returns true if the time of this turn is up. One chunk or a backlog can hold thousands of requests. */
+  /**
+   * Returns whether buffered requests must wait for a later turn because the time budget is used up, and if so
+   * schedules `#process`. The input can hold thousands of requests, which would otherwise block the event loop.
+   */
   #awaitsTurn(): boolean {
     const scheduler = this.host.refusal === undefined ? systemScheduler : anonymousScheduler;
     if (this.#resume !== undefined) return true;

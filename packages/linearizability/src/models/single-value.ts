@@ -3,7 +3,7 @@ import type { Behaviour, Model, Step } from '../model.js';
 
 type Value = string | number | boolean | null;
 
-/** The operations of both. A register calls `get` and `put` by the names `read` and `write`. */
+/** The operations of a register and of a key. A register's `read` and `write` are the same as `get` and `put`. */
 type Input =
   | { readonly type: 'get' | 'read' | 'delete' }
   | { readonly type: 'put' | 'write'; readonly value: Value }

@@ -86,7 +86,7 @@ function chooseOperations(
   const last = Math.min(byCall.length, called + Math.min(laterOperationsMax, operationsMax >> 2));
   const first = Math.max(0, last - operationsMax);
   const chosen = new Set(byCall.slice(first, last));
-  // Also includes earlier operations that took effect within the drawn part of the linearization.
+  // Add the operations that were called earlier, but took effect within the drawn part of the linearization.
   const firstDrawn = linearization.findIndex((operation) => chosen.has(operation));
   const ordered = firstDrawn < 0 ? [] : linearization.slice(firstDrawn);
   for (const operation of [...ordered, ...(failure === undefined ? [] : [failure.operation])])

@@ -43,7 +43,7 @@ export const clientPort = 2379;
 const methodsByPath = new Map(methods.map((each) => [`/${each.service}/${each.method}`, each]));
 const stopped = new RpcError(status.unavailable, 'etcdserver: server stopped');
 const canceled = new RpcError(status.canceled, 'context canceled');
-/** Time that a port gives to its clients before it closes, in milliseconds. */
+/** Maximum time for which `drain` waits for calls in progress, in milliseconds. */
 const drainMs = 2000;
 
 /** The client port of one process. */
@@ -54,7 +54,7 @@ export class SimulatedPort {
   state: 'open' | 'draining' | 'closed' = 'open';
   readonly #host: Machine;
 
-  /** @param atExit - What happens when the process ends. */
+  /** @param atExit - Callbacks that run when the process ends. The port adds one that resets its connections. */
   constructor(host: Machine, atExit: Set<() => void>, protocols: Protocols) {
     this.url = `http://${host.id}:${clientPort}`;
     this.protocols = protocols;
@@ -73,7 +73,7 @@ export class SimulatedPort {
     connection.calls.set(id, call);
   }
 
-  /** Sends GOAWAY, ends the streaming calls, and waits for the others. */
+  /** Sends GOAWAY, ends the streaming calls, and waits up to `drainMs` for the unary calls. */
   async drain(): Promise<void> {
     const { clock } = this.#host;
     this.state = 'draining';
@@ -115,7 +115,7 @@ export class PortCall implements Call, Sink<object> {
   #handled = Promise.resolve();
   #isEnded = false;
   #error: RpcError | undefined;
-  /** Created on demand, because that is slow and few handlers need it. */
+  /** Created on demand, because creating an `AbortController` is slow and few handlers use `signal`. */
   #controller: AbortController | undefined;
 
   constructor(protocols: Protocols, method: Method, connection: ClientEnd, stream: StreamEnd) {
@@ -143,7 +143,7 @@ export class PortCall implements Call, Sink<object> {
         if (frame !== undefined && !this.#isEnded) await this.#handle(frame);
         if (isLast && !this.#isEnded) this.#listener?.onHalfClose?.();
       })
-      // Not `instanceof`, because a server with a planted bug has its own copy of the class.
+      // Compare names instead of using `instanceof`: in mutation tests, the server has its own copy of `RpcError`.
       .catch((error: RpcError) =>
         this.end(error.name === 'RpcError' ? error : new RpcError(status.unknown, error.message)),
       );
@@ -166,11 +166,11 @@ export class PortCall implements Call, Sink<object> {
     this.#protocols.onCall?.(this.method, error?.code ?? status.ok, error?.message, this);
     this.#error = error;
     if (error !== undefined) this.#controller?.abort(error);
-    // Deferred, because the handler may not have returned its listener yet.
+    // Deferred, because a streaming handler can call `end` before it has returned the value for `#listener`.
     queueMicrotask(() => this.#listener?.onClose?.());
   }
 
-  /** The client has reset the stream, or has disconnected. */
+  /** Ends the call because the client has reset the stream or has disconnected. */
   cancel(): void {
     this.end(canceled);
   }

@@ -1,4 +1,4 @@
-/** The machines of a run, the supervisor of their processes, and which of them can expect to be served. */
+/** The machines of a simulated run. Restarts their processes, and works out which of them can reach a majority. */
 import { type EngineKind, isSynodError, type NodeId, type Random } from '@synod/core';
 import { pick } from '@synod/testing/simulation';
 import { SimulatedAddresses } from '../simulated-addresses.js';
@@ -27,18 +27,18 @@ export class Deployment {
   readonly nodes: readonly Host[];
   /** The nodes, followed by the machines that connect to them. */
   readonly hosts: readonly Host[];
-  /** What the next start of a process runs. */
+  /** The application that each newly started process runs. */
   application: Application = () => Promise.resolve();
   /** Virtual time at which a fault last began or ended, in milliseconds. */
   changedMs = 0;
-  /** Number of faults that keep the applications' own database from working. */
+  /** Number of active `outage` faults, which simulate that an external database of the applications is down. */
   outages = 0;
   /** The process that last got a lock or a leadership. */
   lastHolder: Process | undefined;
   readonly #engine: EngineKind;
   readonly #snapshotEntries: number;
   readonly #endpoints = new Map<Host, readonly string[]>();
-  /** The nodes that take part. Before its first admission, a node needs all others. */
+  /** The nodes admitted to the cluster. Any other node counts as working only while it reaches all its peers. */
   readonly #admitted = new Set<NodeId>();
   #balanced = 0;
 
@@ -80,7 +80,7 @@ export class Deployment {
     return this.nodes.find((host) => host.current?.node?.leader === host.id && this.#isInMajority(host));
   }
 
-  /** Returns the options that `embed` and `open` share. */
+  /** Returns the options that an application passes to Synod's `open()` or `embed()` to start its node. */
   nodeOptions({ id }: Host) {
     const { world } = this;
     const peers: Record<NodeId, string> = {};
@@ -111,7 +111,7 @@ export class Deployment {
   resolve(name: string, port: number): Host | undefined {
     const open = this.nodes.filter(({ current }) => current?.port?.state === 'open');
     if (name === balancer) return open[this.#balanced++ % open.length] ?? this.nodes[0];
-    // Programs for one machine give each node its own port: 7001 for the first.
+    // Programs written for a single machine tell nodes apart by port: 7001 is the first node, 7002 the second.
     return name === '127.0.0.1' ? this.nodes[port - 7001] : this.nodes.find(({ id }) => id === name);
   }
 
@@ -121,7 +121,8 @@ export class Deployment {
     this.world.log(host.id, () => 'starts');
     this.network.lose(host.id);
     const process = host.spawn();
-    // After a power loss, the peers notice nothing until their heartbeats time out.
+    // Reset the connections at exit, unless the machine is cut off, as after a power loss. In that case the peers
+    // notice nothing until their heartbeats time out.
     process.atExit.add(() => this.#isCutOff(host) || this.network.lose(host.id));
     host.later(0, () => {
       this.application(process).then(
@@ -140,14 +141,17 @@ export class Deployment {
   /**
    * Records that a fault has begun or ended.
    *
-   * @param disturbed - The machines whose leases the change may cost.
+   * @param disturbed - The machines whose processes may lose their leases because of this change.
    */
   changed(disturbed: readonly Host[]): void {
     this.changedMs = this.world.nowMs;
     for (const { current } of disturbed) if (current !== undefined) current.disturbedMs = this.changedMs;
   }
 
-  /** Returns whether a process runs, and is or can connect to a node that works together with a majority. */
+  /**
+   * Returns whether the cluster can serve the calls of a process. A process that contains a node depends on that node.
+   * A client process must not be paused, and must reach a node that can serve through one of its endpoints.
+   */
   reachesMajority({ host }: Process): boolean {
     if (host.isNode) return this.#canServe(host);
     const names = this.#endpoints.get(host) ?? [];
@@ -155,7 +159,7 @@ export class Deployment {
     return !host.isPaused && known.some((node) => this.#areLinked(host, node) && this.#canServe(node));
   }
 
-  /** Nodes pass calls only to the leader itself. So one that is cut off from a leader with a majority cannot serve. */
+  /** A node can serve if it is in a majority and reaches the leader directly: calls are not relayed by other nodes. */
   #canServe(node: Host): boolean {
     return this.#isInMajority(node) && this.#areLinked(node, this.leader ?? node);
   }
@@ -194,7 +198,7 @@ export class Deployment {
     this.#exit(process);
   }
 
-  /** Ends a process in an event of its own, so that none of its promises is left to run. */
+  /** Ends a process and schedules its restart. Uses a separate event, so that queued promise callbacks run first. */
   #exit(process: Process): void {
     this.world.after(0, () => {
       if (!process.isAlive) return;

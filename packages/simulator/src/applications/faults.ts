@@ -1,4 +1,4 @@
-/** Injects the faults of a script of applications. Each function resolves when its fault has ended. */
+/** Injects the faults of an `ApplicationScript` into a simulated run. Each injection resolves when its fault ends. */
 import { Random } from '@synod/core';
 import type { Call, EtcdServices } from '@synod/etcd-client/internal/wire';
 import { pick } from '@synod/testing/simulation';
@@ -17,7 +17,7 @@ interface Fault {
 
 /** Time in which a process must end after it was told to, in milliseconds. */
 const shutdownMsMax = 60_000;
-/** Time after which the silence of a paused node begins to count for its peers, in milliseconds. */
+/** Time after which a paused node is also cut off from its peers, to simulate missed heartbeats, in milliseconds. */
 const heartbeatsMissedMs = 1500;
 
 const injections: Readonly<Record<ApplicationFaultKind, (fault: Fault) => Promise<unknown>>> = {
@@ -52,7 +52,7 @@ const injections: Readonly<Record<ApplicationFaultKind, (fault: Fault) => Promis
   },
   revoke: async ({ deployment: { history }, host, random }) => {
     const leases = [...history.current.values()].flatMap(({ lease }) => (lease === 0n ? [] : [lease]));
-    // The oldest keys are those of holders.
+    // Prefer the oldest key's lease, to hit a lock holder: each contender for a lock writes a key, and the oldest wins.
     const ID = leases[random.chance(0.5) ? 0 : random.integer(0, leases.length + 1)];
     if (ID === undefined) return;
     history.revoked.add(ID);
@@ -70,7 +70,8 @@ export async function injectFault(deployment: Deployment, fault: ApplicationFaul
   const affected = isHarmless ? [] : host.isNode ? hosts : [host];
   world.faults.reach(kind);
   world.log(host.id, () => `FAULT ${kind} for ${durationMs} ms`);
-  // A process that shuts down must keep its own locks.
+  // The checks allow the hosts passed to `changed` to lose their locks. Leave out a host that shuts down gracefully,
+  // because the shutdown must not make it lose its locks.
   deployment.changed(affected.filter((each) => kind !== 'shutdown' || each !== host));
   await injections[kind]({ deployment, host, random: new Random(fault.seed), durationMs });
   world.log(host.id, () => `END of ${kind}`);
@@ -144,7 +145,8 @@ function fillDisk(fault: Fault): Promise<void> {
 
 async function emptyDisk(fault: Fault): Promise<void> {
   const { deployment, host } = fault;
-  // The peers can refuse an empty disk only if they know the old one.
+  // The peers should refuse a node that returns with an empty disk, but can do so only after they have recorded the id
+  // of its old disk. So skip the fault unless there are peers and all nodes are ready.
   if (deployment.nodes.length === 1 || !deployment.nodes.every(({ current }) => current?.node?.isReady))
     return;
   const restartWith = (disk: Host['disk']) => {
@@ -159,7 +161,7 @@ async function emptyDisk(fault: Fault): Promise<void> {
   });
 }
 
-/** Makes an operator's call at a node. It may fail. */
+/** Calls the etcd API of a node as an operator would, and ignores any error. */
 function operate(host: Host, run: (services: EtcdServices, call: Call) => unknown): void {
   const { signal } = new AbortController();
   const call = { metadata: () => undefined, commonName: undefined, timeoutMs: 5000, requestBytes: 0, signal };

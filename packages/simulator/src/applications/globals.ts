@@ -1,7 +1,9 @@
 /**
- * Replaces the clocks, timers, randomness and I/O of Node.js during a run. Each replacement acts for the process whose
- * event is running, and is the original for all other code. That is sound because the world runs one event and all its
- * promises before the next, and processes share no promise.
+ * Replaces the clocks, timers, randomness and I/O of Node.js during a simulated run. A replacement acts for the
+ * simulated process whose event is running. For all other code, it calls the original function.
+ *
+ * A call from a promise callback is also attributed to the right process. This works because the scheduler (`World`)
+ * runs all promise callbacks of an event before the next event, and because processes share no promise.
  */
 import childProcess from 'node:child_process';
 import crypto from 'node:crypto';
@@ -31,12 +33,15 @@ export class Globals {
     this.#world = world;
   }
 
-  /** Replaces everything except for the sockets, and tells modules that have imported a name. Call it last. */
+  /**
+   * Installs the replacements that this file defines. Call it after any other calls of `replace`, such as those for
+   * sockets, because its last step makes all replacements visible to ESM imports.
+   */
   install(): void {
     replaceTimers(this);
     replaceClocks(this, this.#world);
     replaceRandomness(this);
-    // Nodes send each other their status, so the number of digits of the real id would change the run.
+    // Use a fixed pid. It is part of the status that nodes exchange, so the real pid would make message sizes vary.
     const { pid } = process;
     this.define(process, 'pid', { get: () => (runningProcess(this.#world) ? simulatedPid : pid) });
     replaceOutput(this, this.#world);
@@ -58,7 +63,7 @@ export class Globals {
       const process = runningProcess(world);
       return process === undefined ? original.apply(this, args) : simulated(process, ...args);
     }
-    // Inherits properties such as `process.hrtime.bigint`.
+    // Make the original function the prototype, so that the replacement inherits its properties.
     this.define(owner, name, { value: Object.setPrototypeOf(replacement, original), writable: true });
   }
 
@@ -73,7 +78,7 @@ export class Globals {
   }
 }
 
-/** Returns the error for something that would leave the simulation. */
+/** Returns the error for an attempt to do real I/O in a simulated process. */
 export function realIoError(what: string): SynodError {
   const message = `${what} is real I/O, which a simulation cannot repeat: replace it by a fake that lives in memory`;
   return new SynodError({ code: 'UNSUPPORTED', message });
@@ -148,7 +153,7 @@ function replaceTimers(globals: Globals): void {
     startTimer(host, delayMs, () => controller.abort(reason()));
     return controller.signal;
   });
-  // The world would run its next event before a real callback of this kind.
+  // Make `nextTick` a simulated event. A real tick would run too late, after `World` has started its next event.
   globals.replace(process, 'nextTick', ({ host }, run: Callback, ...args: unknown[]) => {
     host.later(0, () => run(...args));
   });
@@ -186,7 +191,7 @@ function replaceClocks(globals: Globals, world: World): void {
       Reflect.construct(original, args.length > 0 ? args : [Date.now()], target),
   });
   globals.define(globalThis, 'Date', { value, writable: true });
-  // A process that uses no processor time.
+  // Report that the process uses no CPU time.
   globals.replace(performance, 'eventLoopUtilization', () => ({ active: 0 }));
   globals.replace(process, 'resourceUsage', () => ({ userCPUTime: 0, systemCPUTime: 0, majorPageFault: 0 }));
 }
@@ -221,7 +226,8 @@ function replaceOutput(globals: Globals, world: World): void {
 }
 
 function forbidIo(globals: Globals): void {
-  // The diagnosis reads the kernel's counters several times a second, and does without them on other systems.
+  // A node's diagnosis reads `/proc` and `/sys` several times a second. These reads fail with ENOENT, as on systems
+  // other than Linux, and the diagnosis then works without them.
   const noCounters = Object.assign(new Error('no such file'), { code: 'ENOENT' });
   const errorOf = (name: string, path: unknown) =>
     /^\/(proc|sys)\//.test(String(path)) ? noCounters : realIoError(`${name}()`);

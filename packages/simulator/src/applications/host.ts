@@ -5,15 +5,15 @@ import { Machine } from '../machine.js';
 import type { World } from '../world.js';
 import type { SimulatedPort } from './client-port.js';
 
-/** Something that must happen again and again while an application is served, such as a successful call. */
+/** A liveness requirement: something that must keep happening while the cluster works, such as a successful call. */
 export interface Duty {
-  /** Completes the sentence "for a long time, it has not happened that". */
+  /** Description for failure messages, as a clause such as "its node is ready". */
   readonly what: string;
   /** Virtual time at which it last happened, in milliseconds. */
   doneMs: number;
 }
 
-/** The part of an embedded store, or of a machine's node, that the simulation uses. */
+/** The part of a node's API that the simulation uses. Synod's `embed()` and `open()` both return such an object. */
 export interface OpenedNode {
   readonly leader: NodeId | undefined;
   readonly isReady: boolean;
@@ -26,7 +26,7 @@ export interface OpenedNode {
 export class Process {
   readonly host: Host;
   readonly random: Random;
-  /** The machine's clock in an object of its own. Modules use it as the key of what a process remembers until it ends. */
+  /** A copy of the machine's clock. It is a separate object because Synod uses it as the key for per-process state. */
   readonly clock: Host['clock'];
   readonly startedMs: number;
   /** Aborted to shut the process down, as by SIGTERM. */
@@ -38,16 +38,16 @@ export class Process {
   readonly duties = new Set<Duty>();
   node: OpenedNode | undefined;
   port: SimulatedPort | undefined;
-  /** Its address for peers. */
+  /** The address on which the process's node listens for its peers. */
   peerAddress: string | undefined;
-  /** When it last got an error or a warning. */
+  /** When the process last got an error or a warning. */
   toldMs = Number.NEGATIVE_INFINITY;
   /** The warnings that it got, oldest first. */
   readonly warnings: { readonly atMs: number; readonly message: string }[] = [];
-  /** When it last reached a working majority, and when it last did not. */
+  /** When the process could last reach a working majority (`reachedMs`), and when it last could not (`unreachedMs`). */
   reachedMs: number;
   unreachedMs: number;
-  /** When a fault last could have kept it from renewing a lease. */
+  /** The last time at which a fault could have prevented the process from renewing a lease. */
   disturbedMs = Number.NEGATIVE_INFINITY;
 
   constructor(host: Host, number: number) {
@@ -81,7 +81,7 @@ export class Host extends Machine {
   diskFault: 'hung' | 'full' | 'empty' | undefined;
   /** Virtual time at which the last pause ends, in milliseconds. */
   pausedUntilMs = Number.NEGATIVE_INFINITY;
-  /** By how much its time of day is ahead, in milliseconds. */
+  /** Offset that is added to `Date.now()` on this machine, in milliseconds. */
   clockOffsetMs = 0;
 
   constructor(id: NodeId, isNode: boolean, world: World, random: Random) {

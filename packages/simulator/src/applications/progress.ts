@@ -1,4 +1,8 @@
-/** The rules of progress: who must be served by when, that calls keep their time limits, and what a node says about itself. */
+/**
+ * Liveness checks for simulated applications. A process that has reached a working majority for long enough must be
+ * served: its calls must succeed, and it must keep doing its duties (recurring events, such as a successful write).
+ * Also checks that calls keep their time limits, and that a node's readiness and diagnosis (`explain`) are truthful.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isSynodError, type SynodError } from '@synod/core';
 import { describeError } from '../world.js';
@@ -15,19 +19,25 @@ export type Outcome<Value> =
 export interface CallTerms {
   /** Its time limit in milliseconds. */
   readonly limitMs: number;
-  /** Whether it may fail although its process is served, because its limit is short or it is cancelled. */
+  /** Whether the call may fail even in a working cluster, because it has a short time limit or is cancelled. */
   readonly mayFail?: boolean;
 }
 
 /** Time within which a duty must be done again while its process is served, in milliseconds. */
 const dutyMs = 10_000;
-/** Time by which a call may exceed its limit, in milliseconds: a failed wait for a lock first removes its key. */
+/** Time by which a call may exceed its limit, in milliseconds. It lets `lock()` clean up after a timeout. */
 const limitSlackMs = 1500;
-/** Time for which an equal warning is not repeated, in milliseconds. */
+/** Time for which Synod suppresses repeats of a warning, in milliseconds. */
 const warningMs = 60_000;
-/** Time for which a node may be ready without a successful probe, because a moment of progress can fall between two, in milliseconds. */
+/**
+ * Time for which a node may report ready although its read probes fail, in milliseconds. This is tolerated because the
+ * node may have worked briefly between two probes.
+ */
 const readyMs = 6000;
-/** Time after which whatever is out of date or cannot serve must say so, in milliseconds. */
+/**
+ * Time within which a node must report that it cannot serve, in milliseconds. A mirror (a client's local copy of keys)
+ * that has become stale gets the same time to report that it is disconnected.
+ */
 export const freshMs = 15_000;
 
 /** Checks the progress of all processes of a run. */
@@ -47,7 +57,7 @@ export class Progress {
   /**
    * Gives a process a duty, and returns the function that records that it was done.
    *
-   * @param isShared - Whether any process may do it, as with leading.
+   * @param isShared - Whether it is enough that any one process does the duty, such as being the leader.
    */
   duty(process: Process, what: string, isShared = false): () => void {
     const duty = (isShared ? this.#shared.get(what) : undefined) ?? {
@@ -61,12 +71,18 @@ export class Progress {
     };
   }
 
-  /** Returns whether a process has reached a working majority for so long, without a change of faults, that it must be served. */
+  /**
+   * Returns whether a process must be served now: it is not shutting down, it has reached a working majority for the
+   * time given by `progressMsOf`, and no fault has begun or ended in that time.
+   */
   isDue(process: Process): boolean {
     return this.#hasLasted(process.unreachedMs) && !process.shutdown.signal.aborted;
   }
 
-  /** Makes a call of an application. It must keep its limit, fail only with a typed error, and succeed if that is due. */
+  /**
+   * Makes a call, and checks that it keeps its time limit and throws no error other than a SynodError. Unless `mayFail`
+   * is set, the call must also succeed if `isDue` is true at its start and at its end.
+   */
   async call<Value>(
     process: Process,
     what: string,
@@ -98,7 +114,8 @@ export class Progress {
   /** Checks all processes. Call it a few times a second. */
   check(): void {
     const { world, processes, nodes } = this.#deployment;
-    // With all disks full, renewals and reads succeed. So a process cannot notice that it stands by for one that gets errors.
+    // A process with an unmet duty must normally get an error or a warning. Shared duties are exempt while all disks
+    // are full: only the active process gets errors, because a standby's lease renewals and reads still succeed.
     const hidden = nodes.every(({ diskFault }) => diskFault === 'full') ? [...this.#shared.values()] : [];
     for (const process of processes) {
       if (this.#deployment.reachesMajority(process)) process.reachedMs = world.nowMs;
@@ -125,13 +142,13 @@ export class Progress {
     }
   }
 
-  /** Returns whether every process runs, and has done all its duties after a time. */
+  /** Returns whether every process is running and has done each of its duties since `sinceMs`. */
   areAllServed(sinceMs: number): boolean {
     return this.#deployment.hosts.every(({ current }) => current && !unmetDuty(current, sinceMs));
   }
 
   /**
-   * Compares what a node says about itself with what it can do, until its process shuts down.
+   * Compares a node's `isReady` and diagnosis with the results of real calls, until its process shuts down.
    *
    * @param probes - A linearizable read and a write, each with a time limit of a second or two.
    */
@@ -164,7 +181,7 @@ export class Progress {
     }
   }
 
-  /** In a run that has only actions of operators, there must be no finding. */
+  /** Checks that the diagnosis reports no problem if the script has only routine operator actions (`isRoutine`). */
   async #checkNoAlarm({ host, shutdown }: Process, node: OpenedNode): Promise<void> {
     const { world, script } = this.#deployment;
     if (script.isRoutine !== true) return;

@@ -19,16 +19,16 @@ export interface Stage {
   readonly deployment: Deployment;
   readonly progress: Progress;
   readonly holders: Holders;
-  /** For choices that all processes must make alike. */
+  /** Source of the random choices that must be the same in all processes. */
   readonly random: Random;
 }
 
-/** What to run, and what to keep of it. */
+/** Options of `runApplications`. */
 export interface ApplicationRunOptions {
   readonly engine: EngineKind;
   /** Called once for each run. Returns the application of all processes. */
   readonly createApplication: (stage: Stage) => Application;
-  /** Least time from the end of the last fault to the shutdown, in milliseconds. Default: until all duties are done. */
+  /** Minimum time from the last fault's end to the shutdown, in milliseconds. Default: only wait for recovery. */
   readonly calmMs?: number | undefined;
   /** Receives the log of the run, line by line. */
   readonly log?: LogListener | undefined;
@@ -52,11 +52,11 @@ export async function runApplications(
   script: ApplicationScript,
   { engine, createApplication, calmMs = 0, log, record }: ApplicationRunOptions,
 ): Promise<ApplicationReport> {
-  // A run cannot wait for real files.
+  // Load the engine's module now, because a run in virtual time cannot wait for real file I/O.
   await loadEngine(engine);
   if (isRunning)
     throw new InvalidArgumentError('another simulation of applications is running: await it before the next');
-  // Created first, because it keeps the real `nextTick` and `setImmediate`.
+  // Create the `World` before replacing the globals, because it captures the real `nextTick` and `setImmediate`.
   const world = new World(log);
   const random = new Random(script.seed);
   const deployment = new Deployment(world, script, engine, random.fork('deployment'));
@@ -76,13 +76,13 @@ export async function runApplications(
   isRunning = true;
   process.on('unhandledRejection', onError);
   try {
-    // Callbacks that are pending, such as those of a test runner, would otherwise run as part of a simulated process.
+    // Let pending callbacks run now, such as a test runner's, so that they do not run as part of a simulated process.
     await nextTurn();
     replaceSystem(globals, deployment, recording);
     replaceSockets(globals, deployment);
     globals.install();
     await world.runUntil(run());
-    // Node.js reports the last rejections only in a turn of the event loop.
+    // Wait one more turn of the event loop, so that Node.js reports the last unhandled rejections.
     await nextTurn();
   } finally {
     globals.restore();
@@ -93,7 +93,7 @@ export async function runApplications(
   return world.report(script, progress.answered, recoveryMs);
 }
 
-/** Starts the applications, injects the faults, and waits until all are served. Returns the time of that last step. */
+/** Starts the applications, injects the faults, and waits for recovery. Returns the recovery time in milliseconds. */
 async function injectFaults({ deployment, progress, holders }: Stage): Promise<number> {
   const { world, script, hosts } = deployment;
   const check = () => {
@@ -107,9 +107,9 @@ async function injectFaults({ deployment, progress, holders }: Stage): Promise<n
     script.faults.map((fault) => world.pause(fault.atMs).then(() => injectFault(deployment, fault))),
   );
   const endedMs = world.nowMs;
-  // Calls that were on their way say nothing about the recovery.
+  // Ignore the first second, because calls that were already in flight do not show that the cluster has recovered.
   await world.pause(1000);
-  // The checks name what is missing before this limit passes.
+  // This time limit is only a fallback: `progress.check` usually fails earlier, with a more specific message.
   const whyNot = () => !progress.areAllServed(endedMs + 1000) && 'not every application is served';
   await world.until('progress', whyNot, 2 * progressMsOf(script));
   return world.nowMs - endedMs;

@@ -1,15 +1,15 @@
-/** The script of a simulated run of applications: drawn from a seed, printed as JSON, replayed and reduced. */
+/** The script (cluster and faults) of a simulated run of applications. It is generated from a seed, or read as JSON. */
 import { InvalidArgumentError, Random } from '@synod/core';
 import { pick } from '@synod/testing/simulation';
 import type { TimedFault } from '../failed-run.js';
 
-/** Faults that can last. */
+/** The kinds from which `drawApplicationScript` chooses a fault that lasts a long time. */
 const lastingKinds = [
   /** The process is killed, and started again when the fault ends. */
   'kill',
   /** The machine loses power: writes that were not synced may be lost, and its connections fall silent. */
   'powerLoss',
-  /** The process is told to end, and started again when it has and the fault ends. */
+  /** The process is told to shut down. It is restarted once it has exited and the fault has ended. */
   'shutdown',
   /** The process is paused, while its clocks advance. */
   'pause',
@@ -51,7 +51,7 @@ export type ApplicationFaultKind = (typeof applicationFaultKinds)[number];
 
 /** A fault of a script. */
 export interface ApplicationFault extends TimedFault<ApplicationFaultKind> {
-  /** A position among the machines, or whichever leads the cluster or has last got a lock at that time. */
+  /** The affected machine, by index or by its role when the fault begins: cluster leader or latest lock holder. */
   readonly target: number | 'leader' | 'holder';
 }
 
@@ -59,20 +59,21 @@ export interface ApplicationFault extends TimedFault<ApplicationFaultKind> {
 export interface ApplicationScript {
   /** Seed of the machines, the network and the applications. */
   readonly seed: number;
-  /** Whether the nodes embed the store, or replicate a machine. */
+  /** Whether the nodes run the embedded key-value store or a custom state machine. */
   readonly product: 'store' | 'machine';
-  /** Numbers of applications that contain a node, and that connect to the nodes. */
+  /** Number of application processes that contain a node of the cluster. */
   readonly nodes: number;
+  /** Number of application processes that only connect to the nodes. */
   readonly clients: number;
   /** Time to live of the applications' leases, in milliseconds. */
   readonly ttlMs: number;
   /** The faults, in order of time. */
   readonly faults: readonly ApplicationFault[];
-  /** Whether the faults are only routine actions of operators, so that the diagnosis must find nothing. */
+  /** Whether the faults are only routine actions of operators. A node's `explain()` must then report no problem. */
   readonly isRoutine?: boolean;
 }
 
-/** What is fixed instead of drawn from the seed. */
+/** Values to use instead of the random choices of `drawApplicationScript`. */
 export interface ApplicationScriptOptions {
   readonly product?: ApplicationScript['product'] | undefined;
   readonly nodes?: number | undefined;
@@ -82,7 +83,7 @@ export interface ApplicationScriptOptions {
   readonly faults?: readonly ApplicationFaultKind[] | undefined;
 }
 
-/** Returns the time without a change of faults after which an application must be served, in milliseconds. */
+/** Returns the time that applications get to make progress again after a fault begins or ends, in milliseconds. */
 export function progressMsOf({ ttlMs }: Pick<ApplicationScript, 'ttlMs'>): number {
   return ttlMs + 20_000;
 }
@@ -112,7 +113,7 @@ export function drawApplicationScript(
   const startMs = random.integer(random.chance(0.1) ? 0 : 2000, 4000);
   if (random.chance(0.4)) {
     const durationMs = progressMsOf({ ttlMs }) + 4000;
-    // Once the applications have come to terms with the fault, a holder may end or lose its lease.
+    // Sometimes add a shutdown or a lease revocation late in the fault, when the applications have adapted to it.
     const endsHolder = random.chance(0.4);
     add(lastingKinds, startMs, durationMs + (endsHolder ? 8000 : 0));
     if (endsHolder) add(['shutdown', 'shutdown', 'revoke'], startMs + durationMs, 100);
@@ -132,7 +133,7 @@ export function drawApplicationScript(
   return { seed, product, nodes, clients, ttlMs, faults };
 }
 
-/** Returns the name of the machine at a position. Only nodes have disks and peers. */
+/** Returns the name of the machine with index `at`, wrapping around. Skips the clients if the fault needs a node. */
 export function hostNameOf(
   { nodes, clients }: ApplicationScript,
   kind: ApplicationFaultKind,

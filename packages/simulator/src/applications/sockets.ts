@@ -1,6 +1,7 @@
 /**
- * `http2.connect` and `net.connect` on the simulated network. They are replaced instead of the client's channel, so that
- * its reconnection and its detection of silence run, and the probes of the diagnosis too.
+ * `http2.connect` and `net.connect` on the simulated network. Replacing these functions, rather than the client's gRPC
+ * channel, lets more real code run: the channel's reconnection and detection of silent connections, and the TCP probes
+ * of a node's diagnosis.
  */
 import { EventEmitter } from 'node:events';
 import http2 from 'node:http2';
@@ -10,13 +11,13 @@ import type { Deployment } from './deployment.js';
 import { type Globals, realIoError } from './globals.js';
 import type { Host, Process } from './host.js';
 
-/** Sends a packet. `arrive` runs in the kernel of the receiver, also if that has no process or a paused one. */
+/** Sends a packet. `arrive` runs on delivery, even if the receiving process is paused or has ended. */
 type Wire = (arrive: () => void) => void;
 
 /** Bounds of the time after which TCP sends a packet again, in milliseconds. */
 const retransmission = { firstMs: 200, lastMs: 3200 };
 
-/** Replaces both functions. */
+/** Replaces `http2.connect` and `net.connect` for simulated processes. */
 export function replaceSockets(globals: Globals, deployment: Deployment): void {
   const resolve = (name: string, port: number) => {
     const host = deployment.resolve(name, port);
@@ -34,7 +35,7 @@ export function replaceSockets(globals: Globals, deployment: Deployment): void {
   );
 }
 
-/** Returns one direction of a TCP connection. Packets keep their order, and a cut delays them instead of losing them. */
+/** Returns one direction of a TCP connection. Packets stay in order; a partition delays them, but loses none. */
 function wire({ world, network }: Deployment, from: Host, to: Host): Wire {
   const packets: (() => void)[] = [];
   const send = (retryMs: number) => {
@@ -133,7 +134,7 @@ class Session extends EventEmitter {
     });
   }
 
-  /** The kernel accepts the connection. The process answers it once its store has started. */
+  /** Accepts the connection as the kernel would. The server sends its HTTP/2 settings once its store has started. */
   #accept(): void {
     const port = this.#server.current?.port;
     if (port?.state !== 'open') return this.#fail('ECONNREFUSED');

@@ -1,4 +1,4 @@
-/** The true history of the store. It is taken from the replica that applies each revision first, not from any client. */
+/** The true history of the store. Each revision is recorded when the first replica applies it. */
 import type { KvStateMachine } from '@synod/etcd-server/internal';
 import type { World } from '../world.js';
 
@@ -34,12 +34,12 @@ export class StoreHistory {
     this.#world = world;
   }
 
-  /** The highest revision up to which a replica has discarded its history: for an operator, or on a full disk. */
+  /** The highest revision up to which any replica has compacted, at an operator's request or on a full disk. */
   get compactedRevision(): number {
     return Math.max(0, ...this.#replicas.map(({ compactRevision }) => compactRevision));
   }
 
-  /** Follows a replica. */
+  /** Subscribes to a replica's changes, and records the revisions that are new. */
   watch(machine: KvStateMachine): void {
     this.#replicas.push(machine);
     machine.subscribe({
@@ -81,7 +81,7 @@ export class StoreHistory {
     return versions[position];
   }
 
-  /** Returns the key of the lock that has a fencing token, as it was created. */
+  /** Returns the first version of a lock's key. The lock's fencing token is the revision that created the key. */
   lockOf(token: number): Version | undefined {
     return this.changesAt(token).find(({ createRevision }) => createRevision === token);
   }

@@ -9,7 +9,10 @@ import type { Deployment } from './deployment.js';
 import type { Globals } from './globals.js';
 import { type Process, runningProcess } from './host.js';
 
-/** Offers the parts that the products ask for with `simulated` of `@synod/node/internal`. */
+/**
+ * Makes nodes use a simulated platform (disk, network, clock) and client port, and lets the simulation observe their
+ * stores. The nodes find these hooks in a global property.
+ */
 export function replaceSystem(globals: Globals, deployment: Deployment, recording?: ClusterRecorder): void {
   const partsOf = (process: Process) => ({
     openPlatform: (options: SystemPlatformOptions) => openPlatform(deployment, process, options, recording),

@@ -1,8 +1,11 @@
-/** Watches a cluster whose lists change: there is only one history, and the voters change only by agreement. */
+/**
+ * Checks a cluster while an operator deploys new lists of voters (`peers`), in several rounds. No second cluster may
+ * form. A list may take effect only if all its nodes and a majority of the old voters were started with it.
+ */
 import { majority, type NodeId, type NodeIdentity, votersOf } from '@synod/core';
 import type { RuntimeCluster } from '../runtime-cluster.js';
 
-/** Returns nodes as text, whatever their order. */
+/** Returns the sorted ids as one string, so that lists can be compared. */
 export function textOf(ids: readonly NodeId[]): string {
   return [...ids].sort().join(' ');
 }
@@ -11,13 +14,14 @@ export function textOf(ids: readonly NodeId[]): string {
 export class DeployChecks {
   /** The voters of the latest committed membership. */
   voters: readonly NodeId[];
-  /** The nodes whose own disks belong to the cluster. */
+  /** The nodes whose storage records that they were admitted to the cluster. */
   readonly admitted = new Set<NodeId>();
   readonly #cluster: RuntimeCluster;
   /** For each list, the nodes that have run with it in this round. */
   readonly #stated = new Map<string, Set<NodeId>>();
-  /** The list that took effect last, and the voters that a call of the operator asks for. */
+  /** The list that took effect last. */
   #lastList: string;
+  /** The voters that the operator has requested through the API instead of deploying a list. */
   #requested: string | undefined;
   #first: NodeIdentity | undefined;
 
@@ -44,7 +48,7 @@ export class DeployChecks {
     this.#stated.set(key, (this.#stated.get(key) ?? new Set<NodeId>()).add(id));
   }
 
-  /** Allows one change of the voters that no list asks for. */
+  /** Records that the operator asks for these voters through the API, so that the checks accept this change. */
   noteRequest(voters: readonly NodeId[]): void {
     this.#requested = textOf(voters);
   }
@@ -63,7 +67,8 @@ export class DeployChecks {
       if (isMisconfigured) world.fail('one cluster', `${id} is admitted on an empty disk`);
       this.admitted.add(id);
       const first = this.#first ?? identity;
-      // A founder knows only the beginning of the epoch at first.
+      // Nodes of one cluster share an id, the epoch. A founding member at first knows only the beginning of this id, so
+      // two epochs match if one starts with the other.
       const [short = '', long = ''] = [first.epoch, identity.epoch].sort();
       this.#first = long === first.epoch ? first : identity;
       if (textOf(identity.founders) !== textOf(first.founders) || !long.startsWith(short))

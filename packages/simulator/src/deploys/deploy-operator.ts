@@ -1,4 +1,7 @@
-/** The operator of a simulated cluster, who changes it by restarting one node after the other with another list. */
+/**
+ * The operator of a simulated cluster. It changes the voters by deploying a list: it restarts the nodes one by one with
+ * a new list of voters (`peers`). A node is "empty" until it has been admitted to the cluster.
+ */
 import type { NodeId, Random } from '@synod/core';
 import { pick } from '@synod/testing/simulation';
 import { recover } from '../cluster-checks.js';
@@ -36,7 +39,7 @@ export class DeployOperator {
     this.#random = random;
   }
 
-  /** Starts the founders. A single one may have no list, and then no address that others know. */
+  /** Starts the founding members. A sole founder may start without a list, on an address that no other node knows. */
   async found(): Promise<void> {
     const [first, ...others] = this.#nodesOf(this.#list);
     if (first !== undefined && others.length === 0 && this.#random.chance(0.7)) {
@@ -51,7 +54,7 @@ export class DeployOperator {
     }
   }
 
-  /** Executes a round, or a plain deploy if the cluster does not allow it. */
+  /** Executes one round of the script. Falls back to a plain deploy if `kind` is impossible in the current cluster. */
   async run(kind: DeployRoundKind, random: Random): Promise<void> {
     const checks = this.#checks;
     const { voters, isOverridden } = checks;
@@ -60,7 +63,7 @@ export class DeployOperator {
     this.#cluster.world.log('', () => `round: ${kind}`);
     if (kind === 'manual' && voters.length > 1) return await this.#removeByHand();
     if (kind === 'wipe' && voters.length > 1) return await this.#wipe();
-    // Every list names a voter with data. A list of empty nodes alone would found a cluster.
+    // Keep one current voter in every list, because a list of only empty nodes would found a second cluster.
     const kept = pick(random, voters);
     const list = this.#drawList(kept);
     const order = this.#order(list);
@@ -78,7 +81,8 @@ export class DeployOperator {
       order.filter((node) => node !== stale),
       kind === 'hasty' ? removed : [],
     );
-    // Stopping nodes too early must only be safe. If the deploy is stuck, the operator starts them again.
+    // A hasty round stops the removed nodes too early. That must be safe, but it may stall the deploy, in which case
+    // the operator starts these nodes again.
     if (kind === 'hasty') {
       await this.#cluster.world.pause(2000);
       if (textOf(checks.voters) !== textOf(list) || !this.#isDone(list)) await this.#roll(list, removed);
@@ -131,7 +135,8 @@ export class DeployOperator {
       node.isOff = false;
       this.#checks.noteList(node.id, list);
       await node.start();
-      // While all nodes with data still have their old lists, the empty ones could found a second cluster.
+      // If the empty nodes were all started first, pause longer after the last of them. This tests that they do not
+      // found a second cluster while the nodes with data still have the old list.
       const isLastEmpty = node === empty.at(-1) && nodes.indexOf(node) === empty.length - 1;
       await world.pause(isLastEmpty ? 1500 : pick(random, [0, 100, 400, 1200]));
     }
@@ -171,7 +176,7 @@ export class DeployOperator {
         !this.#isDone(list) && `the list ${textOf(list)} is not done: ${[...new Set(reasons)].join(' | ')}`
       );
     };
-    // Each lost request costs its time limit, so the random loss ends if the list takes long.
+    // Stop the random packet loss after half of the allowed time, because each lost request costs a full timeout.
     let isWaiting = true;
     world.after(1000 * (completionMsMax / 2), () => {
       if (isWaiting) network.endLoss();

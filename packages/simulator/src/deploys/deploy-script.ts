@@ -1,4 +1,7 @@
-/** What a simulation of deploys does: the first cluster, the operator's rounds, and the faults during them. */
+/**
+ * The script of a simulation of deploys: the initial cluster, the operator's rounds, and the faults during them. A
+ * deploy restarts the nodes one by one with a new list of voters (`peers`).
+ */
 import { Random } from '@synod/core';
 import { parseArray, parseChoice, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
 import { pick } from '@synod/testing/simulation';
@@ -13,15 +16,15 @@ export type DeployFaultKind = (typeof deployFaultKinds)[number];
 export type DeployRoundKind =
   /** Deploys a new list to all nodes. */
   | 'deploy'
-  /** The same, but a node that the list removes keeps its old list. */
+  /** Like `deploy`, but one of the nodes being removed keeps running with the old list. */
   | 'stale'
-  /** The same, but the nodes that the list removes are stopped in their turn, which may stop a majority. */
+  /** Like `deploy`, but the nodes being removed are stopped instead of restarted, which may stop a majority. */
   | 'hasty'
   /** Deploys a new list to some or all nodes, and then the old one to all. */
   | 'rollback'
   /** Deploys a new list to some nodes, and then a third one to all. */
   | 'correction'
-  /** Removes a voter by a call, and restarts the nodes with their unchanged list. */
+  /** Removes a voter with `members.remove`, and restarts the nodes with their unchanged list. */
   | 'manual'
   /** Starts a voter on an empty disk for a while. */
   | 'wipe';
@@ -42,13 +45,13 @@ export interface DeployScript {
   readonly seed: number;
   /** Number of founding members, 1 to 5. */
   readonly nodes: number;
-  /** The rounds. Each has the seed of its lists, its order of nodes and its faults. */
+  /** The rounds. The `seed` of a round determines its lists, the order of its restarts and its faults. */
   readonly rounds: readonly { readonly kind: DeployRoundKind; readonly seed: number }[];
   /** The kinds of faults that are injected. */
   readonly faults: readonly DeployFaultKind[];
 }
 
-/** Draws the script of a seed. The options replace what would be drawn. */
+/** Generates a random script from a seed. Values in `options` replace the random choices. */
 export function drawDeployScript(
   seed: number,
   options: {

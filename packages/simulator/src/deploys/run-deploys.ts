@@ -10,7 +10,7 @@ import { DeployChecks } from './deploy-checks.js';
 import { DeployOperator } from './deploy-operator.js';
 import type { DeployScript } from './deploy-script.js';
 
-/** With the two spare nodes of a cluster, the operator has seven machines. */
+/** `RuntimeCluster` adds two spare nodes to this number, so the operator has seven machines. */
 const machinesWithoutSpares = 5;
 const clients = 2;
 /** Time between two checks of all nodes, in virtual milliseconds. */
@@ -20,7 +20,8 @@ const checkMs = 50;
  * Runs a script of deploys in virtual time. It checks that there is no second cluster and no lost write, that the voters
  * change only by agreement, and that each finished deploy ends with the listed voters.
  *
- * @param subject - Its `engine` must be a name, and it must have no `transport`, so that the nodes have addresses.
+ * @param subject - The system under test. Its `engine` must be `'raft'` or `'paxos'`, and it must have no `transport`.
+ * This ensures that the simulated nodes have addresses.
  * @returns The result. Violated rules are reported in it, not thrown.
  */
 export async function runDeploys<Message extends EngineMessage, State extends StateMachine<Result>, Result>(
@@ -31,14 +32,15 @@ export async function runDeploys<Message extends EngineMessage, State extends St
   parseKnown(options, 'options', ['log']);
   parseObject(script, 'script');
   parseObject(subject, 'subject');
-  // A run cannot wait for real files.
+  // Load the engines' modules now, because a run in virtual time cannot wait for real file I/O.
   await Promise.all([loadEngine('raft'), loadEngine('paxos')]);
   const world = new World(options.log);
   const random = new Random(script.seed);
   const cluster = new RuntimeCluster(subject, world, random.fork('runtime'), machinesWithoutSpares);
   cluster.haveMembersChanged = true;
   for (const node of cluster.nodes) node.isOff = true;
-  // The id of a sole founder need not be the smallest, which decides who opens a connection.
+  // Of two nodes, the one with the smaller id opens the connection. Vary the ids of the founders, so that a sole
+  // founder is tested both when it opens connections and when it accepts them.
   const first = random.integer(0, cluster.nodes.length - script.nodes + 1);
   const founders = cluster.nodes.slice(first, first + script.nodes).map(({ id }) => id);
   const checks = new DeployChecks(cluster, founders);
@@ -51,7 +53,7 @@ export async function runDeploys<Message extends EngineMessage, State extends St
     for (const client of working) world.spawn(client);
     await operator.found();
     for (const { kind, seed } of script.rounds) await operator.run(kind, new Random(seed));
-    // Later answers reveal a write that the last round has lost.
+    // Let the clients run a little longer, so that their answers reveal any write that was lost in the last round.
     await world.pause(1000);
     cluster.phase = 'over';
     await Promise.all(working);

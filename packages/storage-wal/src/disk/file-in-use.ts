@@ -11,7 +11,8 @@ const retryMs = 50;
  * it is refused, because virus scanners, search indexers and backup programs open files for a moment.
  *
  * @param call - A call that has no effect when it is refused.
- * @throws The last error of the call. Windows gives the same codes for a missing permission.
+ * @throws The last error of the call. On Windows, even a real permission error is thrown only after all retries,
+ * because it has the same code as a file in use.
  *
  * @internal
  */

@@ -11,7 +11,7 @@ import { hasCode } from '../errors.js';
  * Returns the path of an owner's socket outside Linux. It cannot be in the locked directory: Windows has only named
  * pipes, and macOS limits the path to 103 bytes.
  *
- * @param token - The random id in the owner's line of the lock.
+ * @param token - The random id that the owner wrote to the lock file.
  */
 export function socketOutsideLinux(token = ''): string {
   const name = `synod-lock-${encodeURIComponent(token)}`;
@@ -37,7 +37,8 @@ export async function isListening(path: string): Promise<boolean> {
     await once(connection, 'connect');
     return true;
   } catch (error) {
-    // The queue of a paused owner is full (ETIMEDOUT on Windows), or the pipe belongs to an administrator (EPERM).
+    // These errors also mean that a process listens. Either it is paused and its connection backlog is full (EAGAIN, or
+    // ETIMEDOUT on Windows), or the pipe belongs to an administrator (EPERM).
     return hasCode(error, 'EAGAIN', 'ETIMEDOUT', 'EPERM');
   } finally {
     connection.destroy();

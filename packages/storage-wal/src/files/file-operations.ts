@@ -57,7 +57,7 @@ export function directoryOf(path: string): string {
 }
 
 /**
- * Lists directories that may be missing: an inspection must not create them, so a missing directory counts as empty.
+ * Lists a directory that may be missing, without creating it.
  *
  * @returns The names, sorted; empty when the directory does not exist.
  */
@@ -65,7 +65,7 @@ export async function listIfExists(fileSystem: FileSystem, directory: string): P
   try {
     return [...(await fileSystem.list(directory))].sort();
   } catch (error) {
-    // Under Jest, the errors of Node.js are not instances of the global Error.
+    // Avoid `instanceof Error`, which is false for the errors of Node.js under Jest.
     if (Object(error).code === 'ENOENT') return [];
     throw error;
   }

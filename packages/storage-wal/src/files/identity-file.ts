@@ -1,7 +1,7 @@
 /**
  * The file `identity`: it contains the incarnation (random id) of the storage, whether the node was admitted to vote,
  * the incarnations of its peers, and the identity of the node. It is always replaced atomically, so a crash cannot
- * leave it incomplete. Format: one sealed header:
+ * leave it incomplete. The file consists of one sealed (checksummed) header:
  *
  * ```text
  * bytes    content
@@ -111,7 +111,7 @@ interface OwningStorage {
   releaseReserve(bytes: number): Promise<boolean>;
 }
 
-/** The incarnation register on disk: one small file that is completely replaced at each change. */
+/** Stores the incarnations of this node and its peers in the file `identity`. Each change replaces the whole file. */
 export class IncarnationFile implements IncarnationRegister {
   readonly #fileSystem: FileSystem;
   readonly #storage: OwningStorage;
@@ -123,7 +123,7 @@ export class IncarnationFile implements IncarnationRegister {
 
   /**
    * @param identity - Current content of the file.
-   * @param marks - Current content of the marks.
+   * @param marks - Text of each mark, by name. A mark is a small file that records a fact such as a diverged state.
    * @param storage - The storage that owns this file. Changes are refused once the storage has failed. Conversely, the
    * storage fails if this file cannot be written.
    */
@@ -222,7 +222,7 @@ export class IncarnationFile implements IncarnationRegister {
   async #write(bytes: number, replace: () => Promise<void>): Promise<void> {
     try {
       await replace().catch(async (error: unknown) => {
-        // The incomplete temporary file is deleted and written again, so its content does not matter.
+        // On a full disk, release reserved space and retry once. The retry deletes the incomplete temporary file.
         if (!isOutOfSpace(error) || !(await this.#storage.releaseReserve(bytes))) throw error;
         await replace();
       });

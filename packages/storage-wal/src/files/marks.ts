@@ -1,6 +1,6 @@
 /**
- * Marks: small files whose presence records something that was found out about a storage. Each is one sealed header
- * with a string. A damaged mark still counts as present. The files are named `NAME.mark`.
+ * Marks are small files, named `NAME.mark`, in which a node records facts about its data, such as a diverged state.
+ * Each consists of one checksummed header with a string. A damaged mark still counts as present.
  */
 import type { FileSystem } from '@synod/core';
 import { readWhole, replaceFile, rootDirectory } from './file-operations.js';
@@ -9,7 +9,7 @@ import { type FileFormat, openHeaderFile, sealHeader } from './sealed-header.js'
 const markFormat: FileFormat = { kind: 'synod-mark', version: 1 };
 const markSuffix = '.mark';
 
-/** Durably sets a mark of the runtime, or removes it if `text` is `undefined`. */
+/** Durably sets a mark, or removes it if `text` is `undefined`. */
 export async function writeMark(
   fileSystem: FileSystem,
   name: string,
@@ -22,7 +22,7 @@ export async function writeMark(
 }
 
 /**
- * Reads the marks of the runtime.
+ * Returns the text of each mark, by name.
  *
  * @param names - Names in the root directory of the storage.
  */

@@ -4,8 +4,8 @@
  * log to shrink. The space is released in steps, so that other programs cannot take all of it at once. The file grows
  * back as soon as the disk has free space. Once the file has its full size again, the disk no longer counts as full.
  *
- * A large snapshot does not fit into the reserve. So the disk also counts as full while its free space is less than the
- * next snapshots need. Other programs can still take that space.
+ * A large snapshot does not fit into the reserve. So the disk also counts as full while it has too little free space
+ * for the next snapshots. That space is only measured, not reserved, so other programs can still take it.
  */
 import type { FileHandle, FileSystem } from '@synod/core';
 import { hasCode, isOutOfSpace } from '../errors.js';
@@ -61,7 +61,8 @@ export class Reserve {
     const freeBytes = (await this.#fileSystem.freeBytes?.()) ?? Number.POSITIVE_INFINITY;
     const spareBytes = freeBytes - (this.snapshotBytes?.() ?? 0);
     this.lacksSnapshotSpace = spareBytes < 0;
-    // Each written byte takes space in the log and then in the snapshot.
+    // Measure again when half of the spare space is used. That takes only `spareBytes / 4` of writes, because each byte
+    // needs space twice: in the log, and later in the snapshot.
     this.#bytesUntilMeasuring = Math.min(Math.max(spareBytes / 4, measureBytes.min), measureBytes.max);
   }
 
@@ -114,7 +115,7 @@ export class Reserve {
     try {
       await withFile(this.#fileSystem, reservePath, 'existing', (file) => file.truncate(this.#length));
     } catch (error) {
-      // Someone has deleted the file to free space. `restore` creates it again.
+      // ENOENT means that someone has deleted the file to free space. `restore` creates it again.
       if (!hasCode(error, 'ENOENT')) throw error;
       this.#length = 0;
     }

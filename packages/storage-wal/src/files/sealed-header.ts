@@ -94,7 +94,7 @@ function damaged(format: FileFormat, file: string, found: string): StorageCorrup
 const incarnationLength = 16;
 
 /**
- * Writes an incarnation as 16 bytes.
+ * Writes an incarnation (the random id of a storage) as 16 bytes.
  *
  * @param incarnation - 32 lower-case hexadecimal digits.
  * @throws InvalidArgumentError when it is not a valid incarnation.
@@ -114,7 +114,7 @@ export function readIncarnation(reader: ByteReader): Incarnation {
 }
 
 /**
- * Reads the number of the consensus group, which the formats of writes and snapshots reserve. It is always 0.
+ * Reads the number of the consensus group. This is a reserved field in log records and snapshots, and is always 0.
  *
  * @throws {@link DecodeError} for any other number.
  */

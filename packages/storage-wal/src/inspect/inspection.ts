@@ -8,7 +8,7 @@ import type { LogRecord } from '../log/batch.js';
  * - `whole`: all acknowledged data is there, and there is no torn write.
  * - `torn`: there is a torn write at the end of the log. It was never acknowledged, so nothing is lost: the node cuts
  *   it off when it starts.
- * - `corrupt`: acknowledged data is damaged or missing. The node refuses to start.
+ * - `corrupt`: acknowledged data is damaged or missing. The node refuses to start, unless its peers can repair it.
  */
 export type WalVerdict = 'whole' | 'torn' | 'corrupt';
 
@@ -47,11 +47,14 @@ export interface InspectedRecord {
   readonly offset: number;
   /** Length in bytes. */
   readonly bytes: number;
-  /** The record. Its byte arrays are views that are valid until the visitor returns or its promise resolves. */
+  /**
+   * The record. Its byte arrays are views into a read buffer. They are valid until the `visit` callback of `inspectWal`
+   * returns, or until the callback's promise resolves.
+   */
   readonly record: LogRecord;
 }
 
-/** A range of a segment: either one valid batch or invalid bytes. */
+/** A range of a segment (log file): either invalid bytes, or one valid batch of records that were synced together. */
 export type InspectedSection =
   /** A valid batch. */
   | {
@@ -111,17 +114,17 @@ export interface InspectedSnapshot {
 export interface InspectedLog {
   /** Position up to which the log was discarded. */
   readonly discarded: LogPosition;
-  /** First and last of its live entries; absent when there are none. */
+  /** First and last of the entries that were not overwritten, truncated or discarded; absent when there are none. */
   readonly entries?: { readonly first: LogPosition; readonly last: LogPosition; readonly count: number };
   /** Hard state of the engine; absent when none was saved. */
   readonly hardState?: Uint8Array;
-  /** Engine that wrote the log, and the duration of the leases that it granted. Absent when none was saved. */
+  /** Consensus engine that wrote the log, and its duration of leader leases. Absent when none was saved. */
   readonly identity?: LogIdentity;
 }
 
 /** Content of the identity file. */
 export interface InspectedIdentity {
-  /** Incarnation of the storage. */
+  /** Incarnation of the storage: the random id that it got when it was created. */
   readonly own: Incarnation;
   /** Whether the node was ever admitted to vote. */
   readonly admitted: boolean;

@@ -27,11 +27,11 @@ import type { InspectedIdentity } from './inspection.js';
 
 /** Content of a storage. */
 export interface WalContents {
-  /** Incarnations and identity of the node. */
+  /** Identity of the node, and the incarnations (random ids) of its own storage and its peers' storages. */
   readonly identity: InspectedIdentity;
-  /** The damage because of which `state` may lack acknowledged data, if any. */
+  /** Description of the damage to the storage, if any. If it is set, `state` may lack acknowledged data. */
   readonly damage: string | undefined;
-  /** Marks of the runtime, such as `lost` or `diverged`, by name. */
+  /** Durable notes that the node has recorded about its data, by name, such as `lost` or `diverged`. */
   readonly marks: ReadonlyMap<string, string>;
   /** The durable state, as an engine would recover it. */
   readonly state: RecoveredState;
@@ -46,7 +46,7 @@ export interface WalContents {
 /**
  * Reads a closed storage, for backups and other tools.
  *
- * @remarks A torn write is ignored, but not deleted. All live entries are loaded into memory.
+ * @remarks A torn write is ignored, but not deleted. All current log entries are loaded into memory.
  * @throws {@link StorageCorruptError} when durable data is damaged or missing, {@link StorageVersionError} when a file
  * has a later format.
  *

@@ -1,6 +1,6 @@
 /**
- * Tracks where on disk the current state is stored. Does not contain the entries themselves, which the
- * engine keeps in memory. Updated when a batch is written to its segment, not before.
+ * Tracks which segment (log file) holds each part of the durable state, so that unneeded segments can be deleted. The
+ * entries themselves are not kept here. A change is tracked only after it has been written to its segment.
  */
 import { type Bytes, type LogIdentity, type LogIndex, type LogPosition, logStart } from '@synod/core';
 import type { LogChange } from './batch.js';
@@ -24,8 +24,8 @@ export class LogLocations {
   }
 
   /**
-   * Oldest segment that is still needed for the current hard state, identity or discard position; `undefined`
-   * if none of them was saved.
+   * Oldest segment that holds the current hard state, discard position or identity (which engine wrote the log).
+   * `undefined` if none of the three was saved.
    */
   get oldestStateSegment(): number | undefined {
     return this.#segments.size === 0 ? undefined : Math.min(...this.#segments.values());
@@ -96,7 +96,7 @@ interface Extent {
   segment: number;
   /**
    * Size of its entries in bytes. Once a range has been split, this is only an estimate. It is used to decide whether
-   * moving entries is worthwhile.
+   * compaction should move the live entries out of an old segment.
    */
   bytes: number;
 }

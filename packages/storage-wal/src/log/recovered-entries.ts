@@ -9,8 +9,8 @@ export class RecoveredEntries extends DurableState {
   #discardedIndex = 0;
 
   /**
-   * Applies a change, without the entries that are already discarded. Their data is copied out of the read buffer, so no
-   * entry prevents that large buffer from being garbage-collected.
+   * Applies a change, but skips entries that are already discarded. The data of the remaining entries is copied out of
+   * the read buffer, so that this large buffer can be garbage-collected.
    */
   override apply(change: LogChange): void {
     this.#discardedIndex = Math.max(this.#discardedIndex, change.discardThrough?.index ?? 0);

@@ -1,8 +1,12 @@
 /**
- * Creates new segments and deletes old ones. An old segment is still needed if it contains live entries, or the newest
- * hard state, identity or discard position. These three records are small and are simply written again.
- * Entries are moved to the end of the log only when the log has several segments and at least half of the log is
- * obsolete. Moving entries ensures that a few live entries cannot prevent the deletion of old segments forever (like the
+ * Creates new segments (log files) and deletes old ones. A segment is needed while it contains live entries: those that
+ * were not overwritten, truncated or discarded.
+ *
+ * A segment may also hold the current version of three small records: the hard state, the identity (which engine wrote
+ * the log), and the position up to which the log was discarded. These are written again before the segment is deleted.
+ *
+ * A few live entries could prevent the deletion of old segments forever. So when the log has several segments and at
+ * least half of it is obsolete, live entries are moved from the oldest segment to the end of the log (like the
  * cleaner of a log-structured file system, Rosenblum & Ousterhout 1992, §3.4).
  */
 
@@ -19,7 +23,7 @@ import { SegmentReader } from './segment-reader.js';
 
 /** Maximum share of a segment that moved entries may take, so that most of the segment remains free for new entries. */
 const movedShareMax = 1 / 4;
-/** Share of the log that must be dead before moving entries is worth its cost. */
+/** Share of the log that must be obsolete before moving entries is worth its cost. */
 const obsoleteShareMin = 1 / 2;
 
 /** Maximum size of the moved entries in one batch in bytes, unless a single entry is longer. */
@@ -32,7 +36,7 @@ const compactBytesMin = 1 << 16;
 export interface SegmentCompactorInit {
   /** File system of the storage. */
   readonly fileSystem: FileSystem;
-  /** Incarnation of the storage. */
+  /** Incarnation (random id) of the storage. */
   readonly incarnation: Incarnation;
   /** The open log. */
   readonly chain: SegmentChain;
@@ -164,7 +168,7 @@ export class SegmentCompactor {
   }
 }
 
-/** Removes the first entries and returns them: as many as have at most `bytesMax` bytes of data, but at least one. */
+/** Removes and returns the first entries of `waiting`, up to a total of `bytesMax` bytes of data, but at least one. */
 function takePart(waiting: Entry[], bytesMax: number): Entry[] {
   let count = 0;
   let bytes = 0;

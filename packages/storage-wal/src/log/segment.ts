@@ -1,12 +1,12 @@
 /**
  * One file of the log. Segments are numbered: `wal/00000001.log`, `wal/00000002.log` and so on. Each begins with a
- * sealed header of fixed length:
+ * sealed (checksummed) header of fixed length:
  *
  * ```text
  * bytes   content
  *     9   "synod-wal"
  *     1   format version, 1
- *    16   incarnation of the storage
+ *    16   incarnation (random id) of the storage
  *     4   number of the segment, u32
  *     8   number of its first batch, u32 low and u32 high
  * ```

@@ -27,7 +27,7 @@ import { type FileFormat, openHeader, readGroupNumber, sealHeader } from '../fil
 
 /** Directory of the snapshots. */
 export const snapshotsDirectory = 'snapshots';
-/** Its only subdirectory, which contains the files. */
+/** The only subdirectory of `snapshotsDirectory`. It contains the snapshot files. */
 export const snapshotFilesDirectory = `${snapshotsDirectory}/0`;
 
 const format: FileFormat = { kind: 'synod-snapshot', version: 1 };

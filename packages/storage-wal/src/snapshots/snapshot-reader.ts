@@ -154,7 +154,7 @@ export interface RecoveredSnapshots {
  * it is durable, so damage cannot come from a torn write. Damage is an error: using an older snapshot instead would
  * silently lose the changes made between the two snapshots.
  *
- * @throws {@link StorageCorruptError} when one is damaged.
+ * @throws {@link StorageCorruptError} when the header or the trailer is damaged.
  */
 export async function recoverSnapshots(fileSystem: FileSystem): Promise<RecoveredSnapshots> {
   const { newest, older, unfinished } = await listSnapshots(fileSystem);

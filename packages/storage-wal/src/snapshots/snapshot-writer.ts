@@ -69,7 +69,8 @@ export class SnapshotFileWriter implements SnapshotWriter {
 
   write(chunk: Uint8Array): Promise<void> {
     return this.#runExclusively('writing a snapshot', async () => {
-      // Each write takes turns with the saves of the log. Short ones delay it least, but would starve a large slice.
+      // Normally each piece of `chunk` is written separately, so that the log can save its entries in between. A large
+      // `chunk` is written in one call, because the snapshot would fall behind if each piece had to wait for the log.
       const isOneWrite = chunk.length >= unsyncedBytesMax;
       let written = 0;
       while (written < chunk.length) {

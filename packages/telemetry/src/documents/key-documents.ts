@@ -103,7 +103,7 @@ export interface CompareAndSetDocument {
 export interface RangeDocument {
   /** The keys in byte order. */
   readonly keys: readonly (KeyValueDocument | Omit<KeyValueDocument, 'value' | 'valueBase64'>)[];
-  /** Number of keys with this prefix that follow `afterBase64`, ignoring the limit. */
+  /** Number of keys with this prefix, ignoring the limit. If the request sets `afterBase64`, only later keys count. */
   readonly count: number;
   /** Whether the limit excluded some keys. */
   readonly more: boolean;

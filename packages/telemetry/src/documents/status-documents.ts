@@ -53,7 +53,7 @@ export interface CertificateDocument {
 export interface NodeStatusDocument {
   /** The node. */
   readonly id: NodeId;
-  /** Hexadecimal id of a member of `synod etcd`. All other fields, except for `founders`, use its name. */
+  /** Hexadecimal member id, only with `synod etcd`. All other fields except `founders` refer to members by name. */
   readonly memberId?: NodeId | undefined;
   /** The members, with their peer addresses and the URLs of their REST interfaces where known. */
   readonly members?:
@@ -69,13 +69,16 @@ export interface NodeStatusDocument {
   readonly cluster: string;
   /** Founding members, which distinguish clusters of the same name; absent until the node knows them. */
   readonly founders?: readonly NodeId[];
-  /** Whether the node's `peers` have become the voters, or whom they wait for. Absent if it has none. */
+  /**
+   * Whether the nodes listed in the `peers` setting have become the voters and, if not, which nodes the change is
+   * waiting for. Absent if `peers` is not set.
+   */
   readonly wantedVoters?: WantedVotersStatus;
   /** How the node was started. */
   readonly program?: Program | undefined;
-  /** Version of the program; in an application, that of its machine. */
+  /** Version of the `synod` program, or of the application's own state machine; `unknown` if there is none. */
   readonly version: string;
-  /** What should be the same on all nodes, by name: version, code, epoch and settings. */
+  /** Values that should be the same on all nodes, by name: version, digest of the code, epoch and settings. */
   readonly configuration?: Readonly<Record<string, string>> | undefined;
   /** Process id. */
   readonly pid: number;
@@ -85,9 +88,9 @@ export interface NodeStatusDocument {
   readonly state: NodeState;
   /** Whether the node should get requests: it is a running member, knows a leader, and has caught up since its start. */
   readonly ready?: boolean;
-  /** Whether the node knows that it was removed from the cluster; absent unless it does. */
+  /** `true` if the node knows that it was removed from the cluster; otherwise absent. */
   readonly removed?: boolean;
-  /** How the node has stopped making progress; absent unless it has. */
+  /** Describes how the node is stalled; absent unless it has stopped making progress. */
   readonly stall?: string;
   /** Why the node is not `running`, has no leader, or conflicts with a peer. */
   readonly reason?: string;

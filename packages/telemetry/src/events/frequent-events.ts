@@ -5,11 +5,11 @@
 import type { EventDocument } from '../documents/status-documents.js';
 
 const routine: ReadonlySet<string> = new Set([
-  // Engine events, which a replay reports.
+  // Engine events. They can be seen by replaying a recording of the engine.
   'entriesAppended',
   'commitAdvanced',
   'readConfirmed',
-  // Transport events, which the runtime also reports.
+  // Transport events. The node has its own events about connections, such as `peerUp`.
   'connecting',
   'retrying',
   'up',
@@ -70,8 +70,8 @@ export class RepeatedEvents {
   }
 
   /**
-   * Publishes or counts an event. Counts are not flushed by a timer, because a timer could report a fault that has
-   * already ended.
+   * Publishes an event, or only counts it if it is a recent repeat. The count is published with a later repeat. No
+   * timer publishes it, because by then the fault may have ended.
    */
   add(event: Event, nowMs = performance.now()): void {
     if (repeating.has(event.type)) this.#count(event, nowMs);

@@ -16,12 +16,12 @@ export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
 /** Importance of a line. */
 export type LogLevel = (typeof logLevels)[number];
 
-/** The lowest level that is printed. Shared by the log and the routes. */
+/** Holds the lowest level that is printed. */
 export interface LogThreshold {
   level: LogLevel;
 }
 
-/** Texts that the problems in a status have too. */
+/** Messages that appear both in the log and in the `problems` of a node's status. */
 export const storageIsFull =
   'the disk is full: only reads, elections and deletions are possible. Free some space or enlarge the disk; the node then accepts writes again without a restart';
 export const snapshotsFail = 'the log grows because snapshots fail';

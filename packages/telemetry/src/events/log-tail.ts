@@ -1,6 +1,6 @@
 /**
- * Keeps the newest committed entries of a node for display. The entries come from the engine's effects and are
- * formatted only on request. Their number and size are limited.
+ * Keeps the newest committed entries of a node for display. The entries are taken from the output of the consensus
+ * engine (`takeEffects`), and are formatted only on request. Their number and size are limited.
  */
 import {
   type ConsensusEngine,
@@ -18,14 +18,14 @@ interface Batch {
   readonly bytes: number;
 }
 
-/** Limit on the data of the entries that are kept as they are. Older entries are replaced by their summaries. */
+/** Maximum total size of the entries that are kept in full. Beyond it, the oldest are replaced by their summaries. */
 const keptBytesMax = 4 * 1024 * 1024;
 
 /** Keeps the newest committed entries. */
 export class LogTail {
   readonly #describeCommand: (command: Uint8Array) => string;
   readonly #entriesMax: number;
-  /** The entries before those of the batches. */
+  /** Summaries of the entries that are older than those in `#batches`. */
   #summaries: LogEntryDocument[] = [];
   readonly #batches: Batch[] = [];
   /** Number and size of the entries in the batches. */
@@ -81,7 +81,7 @@ export class LogTail {
     while (this.#bytes > keptBytesMax || this.#count >= 2 * this.#entriesMax) this.#removeOldest();
   }
 
-  /** Removes the oldest batch, and summarizes those of its entries that are still among the newest. */
+  /** Removes the oldest batch. Keeps a summary of each of its entries that is among the newest `#entriesMax`. */
   #removeOldest(): void {
     const { entries = [], timeMs = 0, bytes = 0 } = this.#batches.shift() ?? {};
     this.#count -= entries.length;

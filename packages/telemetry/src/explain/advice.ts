@@ -8,7 +8,7 @@ export const lostDiskExitCode = 11;
 /** Phrases that a finding uses to tell the operator what to do next. */
 export type Advice = ReturnType<typeof adviceFor>;
 
-/** Returns the advice for a program, which names settings as its users spell them. Default: `synod node`. */
+/** Returns the advice for the users of `program`, with its own option or flag names. Default: `synod node`. */
 export function adviceFor({ program = 'node' }: { readonly program?: Program | undefined }) {
   const spell = (name: SettingName) => spellSetting(name, program);
   const same = (...names: SettingName[]) => `the same ${names.map(spell).join(' and ')} as the other nodes`;
@@ -21,14 +21,14 @@ export function adviceFor({ program = 'node' }: { readonly program?: Program | u
     VERSION_MISMATCH: 'the same release as the other nodes',
   };
   return {
-    /** Who shares the process with the node, if anybody does. */
+    /** The term that findings use for the application that embeds the node; `undefined` for a standalone node. */
     host: program === 'library' ? 'host application' : undefined,
     electionFlag: spell('electionTimeoutMs'),
     /** The settings to correct after a refused handshake, by refusal code. */
     flagsByRefusal,
     /** What to correct after any other refusal. */
     memberFlags: same(isEtcd ? 'initialCluster' : 'peers', 'engine'),
-    /** The settings of recordings, how to enable them, and what to change when the log is too large for a checkpoint. */
+    /** Names of the recording settings, and advice for when recording is off or the log is too large to record. */
     recording: {
       directory: spell('record'),
       bytesMax: spell('recordBytesMax'),

@@ -4,7 +4,11 @@ import { distinct, formatDuration, formatList, limits } from '../signals/quantit
 import { type ClusterView, type Note, type Symptom, works } from './cluster-view.js';
 import { factsOf } from './history.js';
 
-/** @param isTroubled - Whether anything else is wrong. Otherwise a difference soon after a start is a deploy. */
+/**
+ * Reports the values in which the nodes differ. Soon after a node has started, a different configuration probably means
+ * that a deploy is in progress. It is therefore reported as a harmless `Note` instead of a fault, unless something else
+ * is wrong too (`isTroubled`).
+ */
 export function differences(view: ClusterView, isTroubled: boolean): readonly (Symptom | Note)[] {
   const { reports, history } = view;
   const clocks = clocksOf(view);
@@ -48,7 +52,7 @@ export function differences(view: ClusterView, isTroubled: boolean): readonly (S
   });
 }
 
-/** Describes each clock as pings have measured it from the node that agrees with the most others. */
+/** Describes each node's clock offset. The reference is the node whose clock agrees with the most peers. */
 function clocksOf({ reports, links }: ClusterView): ReadonlyMap<NodeId, string> {
   const agrees = ({ clockOffsetMs = 0 }: { readonly clockOffsetMs?: number | undefined }) =>
     Math.abs(clockOffsetMs) <= limits.clockMs;

@@ -4,7 +4,10 @@ import type { StopDocument } from '../documents/explain-documents.js';
 import { distinct, formatList, limits } from '../signals/quantities.js';
 import { type ClusterView, lagOf, type Observation, viewOf, works } from './cluster-view.js';
 
-/** Counts only voters that have just shown that they work. During a change of members, both majorities must remain. */
+/**
+ * Returns whether a majority remains without `node`. A voter counts only if it has just answered, and is ready, caught
+ * up and connected. During a membership change, both the old and the new voters must keep a majority.
+ */
 export function mayStop(node: NodeId, observation: Observation): StopDocument {
   const view = viewOf(observation);
   const { nodes, voters, links, leading } = view;

@@ -1,4 +1,7 @@
-/** Reports who belongs to the cluster and who does not: too few voters, and nodes of other clusters or epochs. */
+/**
+ * Reports membership problems: too few voters, and nodes of other clusters or epochs. An epoch is one history of a
+ * cluster. Founding, restoring or recovering a cluster starts a new epoch.
+ */
 import type { NodeId } from '@synod/core';
 import { distinct, formatList, limits } from '../signals/quantities.js';
 import { adviceFor } from './advice.js';
@@ -16,7 +19,11 @@ const twoClusters = 'Clients that reach both clusters see different data, and ca
 const afterRecovery =
   'follow "If old nodes start again" in the guide "Backup, restore and disaster recovery"';
 
-/** Reports that several nodes run, but one or two voters cannot make up for a lost one. At first, that is only a note. */
+/**
+ * Reports a cluster that has several running nodes, but stops if one more voter fails. Returns a warning if the cluster
+ * has only one or two voters. Returns only an informational `Note` if it has more voters, or if it has just started or
+ * changed its members.
+ */
 export function faultTolerance(view: ClusterView): Symptom | Note | undefined {
   const { members, voters, quorum, leader, reports } = view;
   const running = runningMembers(view);
@@ -24,7 +31,7 @@ export function faultTolerance(view: ClusterView): Symptom | Note | undefined {
   const needed = voters.filter((id) => running.includes(id));
   if (needed.length !== quorum) return undefined;
   const loss = `the cluster stops if ${needed.join(' or ')} fails`;
-  // The missing voters have findings of their own.
+  // The cluster has three or more voters, but some are missing. Other rules report those, so a note is enough.
   if (voters.length > 2) return `Only ${quorum} of ${voters.length} voters work, so ${loss}.`;
   const learners = members.filter((id) => !voters.includes(id));
   const roles = `${formatList(voters)} ${voters.length === 1 ? 'is the only voter' : 'are the only voters'}`;
@@ -50,14 +57,19 @@ export function faultTolerance(view: ClusterView): Symptom | Note | undefined {
   };
 }
 
-/** Returns the nodes of another epoch that have just been met. */
+/** Returns the nodes with which a handshake has recently been refused because their epoch differs. */
 export function nodesOfOtherEpochs(view: ClusterView): readonly NodeId[] {
   return distinct(otherEpochMeetings(view).flatMap(({ peer }) => peer ?? []));
 }
 
 /**
- * Reports nodes of another epoch. A later epoch is not always the wanted one: a backup may have been restored on one
- * member in order to repair it. So only a side that has a leader and outnumbers the other one advises to stop it.
+ * Reports that the observed nodes (`own`) have met nodes of another epoch (`others`), and advises which group to keep.
+ * It advises keeping `own` if both conditions hold, and otherwise leaves the choice to the operator:
+ *
+ * - `own` has a leader.
+ * - `own` is the larger group, or all `others` are members of its cluster.
+ *
+ * Which epoch is newer does not matter: restoring a backup on one member by mistake also creates a newer epoch.
  */
 export function otherEpoch(view: ClusterView): Symptom | undefined {
   const met = otherEpochMeetings(view);
@@ -86,10 +98,10 @@ export function otherEpoch(view: ClusterView): Symptom | undefined {
   };
 }
 
-/** Reports nodes that are not members and keep connecting, unless their epoch already says why. */
+/** Reports non-members that keep connecting, unless `otherEpoch` already reports a conflict of epochs. */
 export function unknownNodes(view: ClusterView): readonly Symptom[] {
   if (otherEpochMeetings(view).length > 0) return [];
-  // A member that was just added or removed is refused for a while too.
+  // Ignore short series of refusals, because a member that was just added or removed is also refused for a while.
   const lasting = view.history.filter(
     ({ kind, recurs, firstAgeMs, ageMs }) =>
       kind === 'refusedNode' && recurs && firstAgeMs - ageMs > limits.firstContactMs,
@@ -106,7 +118,11 @@ export function unknownNodes(view: ClusterView): readonly Symptom[] {
   }));
 }
 
-/** The nodes that a gateway asks can be on both sides. Only the side of the leader counts, or else that of the first. */
+/**
+ * Returns the recent contacts with nodes of another epoch. `history` can contain reports from both groups of nodes,
+ * each naming the other group as foreign. Only the reports from the group of `witness` are kept. That node is the
+ * leader if it has reported such a contact, and otherwise the node with the newest report.
+ */
 function otherEpochMeetings({ history, leader }: ClusterView): readonly Observed[] {
   const all = history.filter((each) => each.kind === 'otherEpoch' && isCurrent(each));
   const witness = all.find(({ id }) => id === leader) ?? all[0];

@@ -1,4 +1,7 @@
-/** Reports each part of the time of requests that has grown: which one, on which node, and since when. */
+/**
+ * Reports where requests lose time, on which node, and since when. A "part" is something that a request waits for, such
+ * as the event loop or the disk. A part has "grown" if its waits keep being too long (`Wait.growth`).
+ */
 import type { Delay, Finding, Part, Wait } from '../documents/explain-documents.js';
 import { formatBytes, formatDuration, formatShare, limits } from '../signals/quantities.js';
 import { costOf } from '../signals/recent-traffic.js';
@@ -7,7 +10,10 @@ import type { ClusterView, Link, Report, Symptom } from './cluster-view.js';
 
 type LocalPart = keyof typeof parts;
 
-/** The parts within a node. The measurement of each can contain some time of those before it. */
+/**
+ * Finding code, name and advice for each part within a node. The time of a part can include waits for the parts listed
+ * before it. For example, a disk write may also wait for the thread pool.
+ */
 const parts = {
   eventLoop: ['EVENT_LOOP_SLOW', 'event loop', 'look for what occupies or pauses the process.'],
   threadPool: [
@@ -20,7 +26,7 @@ const parts = {
 } as const;
 const nameOf = (part: Part) => (part in parts ? parts[part as LocalPart][1] : part);
 
-/** What the kernel has counted while an event loop was late, and what to do about it. */
+/** For each reason why an event loop can be late: a description, and what to do about it. */
 const delays: Readonly<Record<Delay, readonly [fact: string, next: string]>> = {
   busy: ['runs code or collects garbage', 'reduce the load, or find that code with a CPU profile.'],
   starved: ['waits for a CPU', 'move away other processes that use its CPUs, or add CPUs.'],
@@ -32,18 +38,22 @@ const delays: Readonly<Record<Delay, readonly [fact: string, next: string]>> = {
   ],
 };
 
-/** A part is reported beside an earlier one only if it is this many times as long, since it may wait for that often. */
+/**
+ * One disk write may wait several times for the event loop, so a slow event loop makes the disk look slow too. If both
+ * have grown, the disk is reported only if its waits are more than this many times as long. The same factor is used to
+ * compare the other parts.
+ */
 const turnsMax = 4;
-/** Waits for a CPU that any busy machine has. They are reported only while callers suffer. */
+/** CPU waits below these limits are normal on a busy machine. They are reported only if requests are slow or fail. */
 const tolerated = { ms: 150, longestMs: 1_500 };
-/** Load from which a finding mentions it, in small requests per second. */
+/** Minimum load that a finding mentions, in requests per second. Each 4 KiB of data counts as one more request. */
 const notableCost = 200;
 
-/** Returns the parts that have grown on all nodes, the largest first. */
+/** Returns findings for the parts that have clearly grown on any node, the longest wait first. */
 export function grownParts(view: ClusterView, doCallersWait: boolean): readonly Symptom[] {
   const { reports } = view;
   const clear = reports.flatMap((report) => partsOf(report).map((part) => ({ report, part })));
-  // If nothing else accounts for the callers' waits, an event loop counts that has little time to spare.
+  // If callers wait but no part has clearly grown, report the event loops that are nearly saturated or often late.
   const strained = reports.filter(
     ({ signals }) => signals.process.occupied > limits.occupied || signals.waits.eventLoop?.growth,
   );
@@ -80,7 +90,10 @@ export function grownParts(view: ClusterView, doCallersWait: boolean): readonly 
     });
 }
 
-/** Returns for each node its first part with a single long wait, since the later parts contain that wait. */
+/**
+ * Returns each node's latest spike (a single long wait). If several parts have a spike at about the same time, it picks
+ * the first in `order`, because the times of the later parts include that wait.
+ */
 export function spikesOf({ ports, reports }: ClusterView) {
   const order = ['eventLoop', 'threadPool', 'disk', 'apply', 'quorum', 'request'] as const;
   const found = ports.flatMap(({ id, traffic }) => {
@@ -88,7 +101,7 @@ export function spikesOf({ ports, reports }: ClusterView) {
     const waits = { ...signals?.waits, request: traffic.duration };
     const spikes = order
       .flatMap((part) => (waits[part]?.spike ? { id, part, ...waits[part].spike } : []))
-      // A wait that began before the node knew its first leader is a part of its start.
+      // Ignore waits that began before the node knew its first leader, because they are normal at startup.
       .filter(({ ageMs, ms }) => ageMs + ms < (signals?.lastedMs.started ?? Number.POSITIVE_INFINITY));
     const latestMs = Math.min(...spikes.map(({ ageMs }) => ageMs));
     return spikes.find(({ ageMs }) => ageMs < latestMs + limits.blockedMs) ?? [];
@@ -112,13 +125,16 @@ function partsOf({ signals, storage }: Report): readonly LocalPart[] {
     threadPool: standsOut(threadPool, [eventLoop]),
     disk:
       storage?.full !== true && standsOut(disk, [eventLoop, signals.disk.hasThread ? undefined : threadPool]),
-    // Applying runs in the event loop, so it contains every stall. It can also wait for the disk.
+    // The apply time includes stalls of the event loop and can include disk waits, so rule those out first.
     apply: !threadPool?.growth && !disk?.growth && (apply?.growth?.longestMs ?? 0) > turnsMax * stallMs,
   };
   return (Object.keys(parts) as LocalPart[]).filter((part) => hasGrown[part]);
 }
 
-/** Returns whether the network of a link has grown. Both ends must agree, because each sees delays of the other process. */
+/**
+ * Returns whether the network between two nodes is slow. If both ends have measured the link, they must agree, because
+ * one end alone can mistake delays in the other process for network delay.
+ */
 export function isNetworkSlow(ends: readonly Link[], { reports }: ClusterView): boolean {
   const loops = reports
     .filter(({ id }) => ends.some(({ from }) => from === id))
@@ -137,7 +153,7 @@ function standsOut(wait: Wait | undefined, earlier: readonly (Wait | undefined)[
   });
 }
 
-/** Names who else uses a part: the application around an embedded node, and a heavy load. */
+/** Returns sentences that name possible causes of a slow part: the application that embeds the node, or heavy load. */
 function suspectsOf(part: LocalPart, { signals }: Report, view: ClusterView): string {
   const { delay = 'busy' } = signals.process;
   const { host } = adviceFor(view);
@@ -146,7 +162,7 @@ function suspectsOf(part: LocalPart, { signals }: Report, view: ClusterView): st
   return `${isShared && host ? ` The ${host} shares this ${parts[part][1]}, so its code is a suspect.` : ''}${load}`;
 }
 
-/** Returns a sentence about the heaviest load of the cluster with a space before it, or nothing if that load is light. */
+/** Returns a sentence, with a leading space, about the cluster's heaviest load; empty if that load is light. */
 export function describeLoad({ ports }: ClusterView): string {
   const loads = ports.flatMap(({ id, traffic: { loads, periodMs } }) =>
     loads.map((load) => ({

@@ -1,8 +1,8 @@
-/** Reports what a node says in its log and no other rule covers: warnings that repeat, and what it waits for. */
+/** Reports two things from a node's log that no other rule covers: repeated warnings, and reasons for waiting. */
 import { formatDuration, limits } from '../signals/quantities.js';
 import { type ClusterView, type Note, type Symptom, works } from './cluster-view.js';
 
-/** Warnings that a peer causes while it tries to connect. The rules about links say more about that peer. */
+/** Warnings about failed handshakes. Ignored while a link is down, because contact-rules.ts reports that case. */
 const ofHandshakes = /^(connectionRejected|peerCertificateRefused)$/;
 
 /** Returns one finding for each type of warning that a node keeps logging. */
@@ -23,7 +23,10 @@ export function repeatedWarnings({ reports }: ClusterView): readonly Symptom[] {
   );
 }
 
-/** Reports what nodes wait for although there is a leader. For as long as a deploy may take, that is only a note. */
+/**
+ * Reports nodes that wait for something although there is a leader. A wait shorter than `limits.deployMs` yields only a
+ * note, because a deploy may be in progress.
+ */
 export function waitingNodes({ reports }: ClusterView): readonly (Symptom | Note)[] {
   const reasons = new Set<string>();
   return reports.flatMap(({ id, reason, signals: { lastedMs } }): Symptom | Note | [] => {

@@ -35,7 +35,7 @@ export class NodeMetrics {
     this.#linkTo(peer).roundTrips.observe(durationMs);
   }
 
-  /** Returns the current values. There is no platform while the node is starting. */
+  /** Returns the current values. `platform` is `undefined` while the node is starting. */
   values(
     { state, reason, storage, clients, certificates, signals }: NodeStatusDocument,
     platform: Platform | undefined,

@@ -2,9 +2,10 @@
  * Stores a node's recording as a ring of files. Each file begins with a checkpoint, and the oldest files are deleted to
  * stay within the size limit. Writes are asynchronous and are not synced, so they never delay the node.
  *
- * A crash loop must not evict the recording of its first crash. So a run writes its number to a marker file, and removes
- * the marker when it stops normally. A run that finds a marker leaves it unchanged, and deletes the newest files of the
- * marked run last.
+ * A crash loop must not evict the recording of its first crash. So each run (one start of the node) writes its number
+ * to a marker file, and removes the marker when it stops normally. If a marker already exists, it names the run that
+ * crashed first. The new run leaves that marker unchanged until the crash loop is over (`stableMs`). If it needs space
+ * meanwhile, it deletes the newest files of that crashed run last.
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
@@ -19,10 +20,10 @@ export interface RecordOptions {
   readonly bytesMax?: number | undefined;
 }
 
-/** The options with their defaults. The size includes the files of earlier starts. */
+/** The options with their defaults applied. Files from earlier runs count towards `bytesMax`. */
 export type RecordingPolicy = RecordOptions & { readonly bytesMax: number };
 
-/** The node and the data directory that a recording belongs to. */
+/** The node that a recording belongs to, and the random id (`incarnation`) of its data directory. */
 export interface RecordingOwner {
   readonly node: NodeId;
   readonly incarnation: Incarnation;
@@ -35,7 +36,7 @@ export interface RecordingFile {
   readonly run: number;
   /** Number of the file within its run. */
   readonly part: number;
-  /** Incarnation of the data directory that the node used. */
+  /** Random id of the data directory that the node used. */
   readonly incarnation: Incarnation | undefined;
   bytes: number;
   /** Time of the last write, by `Date.now()`. */
@@ -46,8 +47,8 @@ export interface RecordingFile {
 export const recordingExtension = '.synodrec';
 
 /**
- * Space that must stay free when a file begins. On a full disk, the write-ahead log releases its reserve, and the
- * recording must not take that space.
+ * Disk space that must stay free when a file begins. On a full disk, the write-ahead log frees space that it had
+ * reserved for its own writes, and the recording must not use up that space.
  */
 const freeBytesMin = 16 * 1024 * 1024;
 /** Uptime after which a crash loop counts as over. */

@@ -1,4 +1,4 @@
-/** Remembers what happened in the last minutes, and recognizes what keeps happening. */
+/** Counts events, and detects those that keep recurring. An event is forgotten five minutes after it last occurred. */
 import type { Occurrence } from '../documents/explain-documents.js';
 import { limits } from './quantities.js';
 
@@ -8,7 +8,7 @@ interface Run {
   readonly firstAtMs: number;
   lastAtMs: number;
   count: number;
-  /** Start times of the latest episodes. An episode is all that happens within a second. */
+  /** Start times of the latest episodes. Occurrences within the same second count as one episode. */
   readonly episodes: number[];
   detail: string;
 }
@@ -23,12 +23,12 @@ export class Occurrences {
   readonly #runs = new Map<string, Run>();
   readonly #burstMs: number;
 
-  /** @param burstMs - Something recurs after three episodes within this time, or after five at any distance. */
+  /** @param burstMs - An event counts as recurring after three episodes within this time, or after five in total. */
   constructor(burstMs = 30_000) {
     this.#burstMs = burstMs;
   }
 
-  /** @param describe - Returns the particulars. It is called at most once a second. */
+  /** Records an occurrence. `describe` returns its `detail`, and is called at most once a second per kind and peer. */
   add(kind: string, describe: () => string, peer?: string, nowMs = performance.now()): void {
     const key = `${kind} ${peer}`;
     let run = this.#runs.get(key);
@@ -40,12 +40,12 @@ export class Occurrences {
     run.lastAtMs = nowMs;
     if (nowMs - (run.episodes.at(-1) ?? Number.NEGATIVE_INFINITY) < episodeMs) return;
     if (run.episodes.push(nowMs) > episodesKept) run.episodes.shift();
-    // The text can come from a client or a peer, and is printed to terminals.
+    // Remove control characters, because the text can come from a client or a peer and is printed to terminals.
     const text = describe().replaceAll(/\p{Cc}+/gu, ' ');
     run.detail = text.length > detailLengthMax ? `${text.slice(0, detailLengthMax - 1)}…` : text;
   }
 
-  /** Forgets occurrences for which there is another explanation now. */
+  /** Forgets the occurrences of one kind and peer, such as disconnects that turn out to be a restart. */
   forget(kind: string, peer?: string): void {
     this.#runs.delete(`${kind} ${peer}`);
   }
@@ -66,7 +66,11 @@ export class Occurrences {
   }
 }
 
-/** Something recurs until its next episode is overdue by half of the usual distance. */
+/**
+ * Returns whether an event is still recurring, which means that its next episode is not overdue. An episode is overdue
+ * after 1.5 times the mean interval. The last three episodes span two intervals, hence the factor 0.75. The allowed
+ * pause is at least `limits.recentMs` and at most `recurringMsMax`.
+ */
 function recurs({ episodes, lastAtMs }: Run, nowMs: number, burstMs: number): boolean {
   const [first, , third] = episodes.slice(-3);
   if (first === undefined || third === undefined) return false;

@@ -1,4 +1,4 @@
-/** Judges, summarizes and formats measurements. The log and the findings use the same thresholds for a fault. */
+/** Thresholds for faults, shared by the log and the diagnosis, and helpers that summarize and format measurements. */
 import { formatBytes, formatDuration } from '@synod/node/internal';
 
 export { formatBytes, formatDuration };
@@ -7,17 +7,17 @@ export { formatBytes, formatDuration };
 export const limits = {
   /** Time without an answer after which a peer counts as silent. It corresponds to two missed pings. */
   silentMs: 2_500,
-  /** Number of different seconds in which something must be observed to count as evidence. */
+  /** A symptom, such as a second with slow writes, counts as repeated once it is seen this many times. */
   repeats: 3,
-  /** Length from which a single wait is evidence too. */
+  /** A wait longer than this indicates a fault even if it happens only once. */
   blockedMs: 3_000,
-  /** Share of the time above which an event loop has little to spare. */
+  /** An event loop that is busy for more than this share of the time counts as nearly saturated. */
   occupied: 0.7,
   /** Time for which a node may be away after an orderly shutdown. */
   restartMs: 30_000,
   /** Time that a new member has for its first connection, and to become a voter. */
   firstContactMs: 20_000,
-  /** Time after the start of a node in which it may be behind, or differ from the others. */
+  /** Grace period after a node starts, in which it may lag behind or be configured differently from its peers. */
   deployMs: 120_000,
   clockMs: 250,
   /** Length of a process pause that counts as a stall. It equals the default election timeout. */

@@ -1,4 +1,8 @@
-/** Decides whether one part of the time of requests has grown. All parts are judged in this one way. */
+/**
+ * Detects when one part of the request latency, such as the wait for the disk or the network, has grown. Waits are
+ * grouped by second. The result has the field `growth` if the mean wait was high in most recent seconds, if spikes
+ * (single long waits) keep recurring, or after one very long wait.
+ */
 import type { Part, Wait } from '../documents/explain-documents.js';
 import { limits, median } from './quantities.js';
 
@@ -10,7 +14,7 @@ interface Second {
   longestMs: number;
 }
 
-/** By part: the mean wait above which a second is slow, and the single wait that is a spike, in milliseconds. */
+/** For each part: a second is slow if its mean wait exceeds `meanMs`, and a wait above `spikeMs` is a spike. */
 const thresholds: Readonly<Record<Part, readonly [meanMs: number, spikeMs: number]>> = {
   eventLoop: [30, 300],
   threadPool: [40, 300],
@@ -20,12 +24,18 @@ const thresholds: Readonly<Record<Part, readonly [meanMs: number, spikeMs: numbe
   apply: [150, 1_000],
   request: [200, 1_000],
 };
-/** A network is also slow above this time and this multiple of its best, because distances differ. */
+/**
+ * Normal latency differs between networks. A network therefore also counts as slow if its mean wait exceeds both `ms`
+ * and `factor` times the lowest typical wait measured on it (`#bestMs`).
+ */
 const slowdown = { ms: 40, factor: 10 };
-/** The single wait, and the mean of one second, that callers notice in any part. Neither is a growth yet. */
+/**
+ * Thresholds for delays that clients notice: a single wait above `ms`, or a second with a mean wait above `meanMs`. The
+ * result shows the latest such delay in its field `spike` for `keptMs`, even if it happened only once.
+ */
 const noticed = { ms: 400, meanMs: 200, keptMs: 30_000 };
 const keptMs = 60_000;
-/** Number of the latest seconds with waits, of which most must be slow. */
+/** Number of recent seconds that are checked for a steady slowdown. Seconds without waits do not count. */
 const secondsJudged = 7;
 
 /** The waits for one part in the last minute. Times come from `performance.now()`. */
@@ -42,7 +52,7 @@ export class WaitMeter {
   /** Records a wait that has ended, or for how long one has lasted so far. */
   add(ms: number, nowMs = performance.now()): void {
     const last = this.#seconds.at(-1);
-    // Less than a second, so that two measurements of a timer that fires each second are not combined.
+    // Start a new `Second` after 900 ms, not 1000, so that two samples from a one-second timer stay separate.
     if (last === undefined || nowMs - last.atMs > 900) {
       this.#forget(nowMs);
       this.#seconds.push({ atMs: nowMs, count: 1, totalMs: ms, longestMs: ms });
@@ -105,7 +115,10 @@ function meanOf({ totalMs, count }: Second): number {
   return totalMs / count;
 }
 
-/** Returns whether another such second is to be expected: the next is not overdue by half of their mean distance. */
+/**
+ * Returns whether the given slow seconds are still recurring. They stop counting as recurring once the time since the
+ * last one reaches both `limits.recentMs` and 1.5 times their mean interval.
+ */
 function isDue(seconds: readonly Second[], nowMs: number): boolean {
   const firstMs = seconds[0]?.atMs ?? 0;
   const lastMs = seconds.at(-1)?.atMs ?? 0;

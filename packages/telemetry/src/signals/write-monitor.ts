@@ -1,4 +1,4 @@
-/** Measures apart what a write waits for on one node: the thread pool, the disk, the quorum, and applying. */
+/** Measures separately how long writes on one node wait for the thread pool, the disk, the quorum, and applying. */
 import { randomFill } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import type { LogIndex } from '@synod/core';
@@ -9,16 +9,16 @@ import { systemOf } from '../documents/node-status.js';
 import type { Moment, ProcessMonitor } from './process-monitor.js';
 import { WaitMeter } from './wait-meter.js';
 
-/** The one entry whose way through a stage is being timed. */
+/** A log entry that is being timed until it is committed, or applied. Only one entry at a time is timed for each. */
 interface Timed {
   readonly index: LogIndex;
   readonly atMs: number;
 }
 
 const probeEveryMs = 250;
-/** A log without a thread of its own needs the pool this often for each batch. */
+/** Number of thread pool tasks needed to write one batch, if the log has no thread of its own. */
 const poolTripsPerBatch = 4;
-/** Time from which a wait is recorded although it has not ended, in milliseconds. */
+/** A wait that is still in progress is recorded once it has lasted longer than this, in milliseconds. */
 const pendingMsMin = 1_000;
 
 /** The write path of one node. It has no timer, and measures only while there are writes. */
@@ -48,12 +48,12 @@ export class WriteMonitor {
     node.onProgress(({ event }) => this.#follow(event));
   }
 
-  /** Whether something has begun and not ended, so that {@link WriteMonitor.sample} is needed each second. */
+  /** Whether an operation is still in progress. If so, {@link WriteMonitor.sample} must be called each second. */
   get isWaiting(): boolean {
     return this.#isReadingSpace || (this.#saving ?? this.#committing ?? this.#applying) !== undefined;
   }
 
-  /** Whether the log has a thread of its own, so that its times contain no wait for the pool. */
+  /** Whether the write-ahead log has a thread of its own, so that its writes do not wait for Node's thread pool. */
   get hasThread(): boolean {
     return this.#node.platform.storage.lastSyncMs !== undefined;
   }
@@ -99,13 +99,13 @@ export class WriteMonitor {
     } else if (event.type === 'saved') this.#saved(event.durationMs);
     else if (event.type === 'commitAdvanced') {
       this.#committing = this.#advance(this.#quorum, this.#committing, event.to);
-      // No caller waits while a node replays its log.
+      // Applying is not timed while the node replays its log, because no caller waits for those entries.
       if (this.#node.hasCaughtUp) this.#applying ??= { index: event.to, atMs: performance.now() };
     } else if (event.type === 'applied')
       this.#applying = this.#advance(this.#apply, this.#applying, event.to);
   }
 
-  /** Records the time of a batch, at the first of its saves. */
+  /** Records the disk time once per batch of saves. The saves of one batch all see the same `writeCount`. */
   #saved(durationMs: number): void {
     const { storage } = this.#node.platform;
     if (storage.writeCount !== undefined && storage.writeCount === this.#writeCount) return;
@@ -115,7 +115,10 @@ export class WriteMonitor {
     this.#saving = undefined;
   }
 
-  /** For a log in the pool: a batch begins with its first save, or with the end of the previous batch if that is later. */
+  /**
+   * Estimates the disk time of a batch, for a log that writes through the thread pool. The batch is assumed to begin
+   * with its first save, or at the end of the previous batch if that is later.
+   */
   #estimateBatchMs(durationMs: number): number | undefined {
     const previous = this.#batchEnd;
     this.#batchEnd = this.#process.now();
@@ -124,7 +127,7 @@ export class WriteMonitor {
     return start && this.#withoutPool(Math.min(durationMs, this.#process.idleMsSince(start)));
   }
 
-  /** Returns the entry if it still waits, and otherwise records its wait. */
+  /** If `index` has reached the timed entry, records its wait and returns `undefined`. Otherwise returns `timed`. */
   #advance(meter: WaitMeter, timed: Timed | undefined, index: LogIndex): Timed | undefined {
     if (timed === undefined || index < timed.index) return timed;
     meter.add(this.#msSince(timed));
@@ -141,7 +144,7 @@ export class WriteMonitor {
     return Math.max(0, ms - Math.max(pendingMs, poolTripsPerBatch * this.#probed.ms));
   }
 
-  /** Times a task that needs a thread of the pool, but no disk. */
+  /** Measures the wait for the thread pool by timing `randomFill`, which needs a pool thread but no disk. */
   #probePool(): void {
     if (this.#directory === undefined || this.#probing !== undefined) return;
     if (performance.now() - this.#probed.atMs < probeEveryMs) return;

@@ -1,4 +1,4 @@
-/** Cases about membership changes that meet restarts, lagging nodes and other changes. */
+/** Cases about membership changes in combination with restarts, lagging nodes and other changes. */
 import { assert } from '../stepped/contract-check.js';
 import {
   assertCommands,

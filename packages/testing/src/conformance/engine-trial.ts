@@ -21,9 +21,9 @@ export interface ConformanceLimits {
   readonly entryBytesMax?: number | undefined;
   /** Maximum total size of uncommitted commands in bytes. */
   readonly uncommittedBytesMax?: number | undefined;
-  /** Maximum number of reads that wait for a barrier. */
+  /** Maximum number of linearizable reads that wait to be answered. */
   readonly pendingReadsMax?: number | undefined;
-  /** Number of saves that the engine returns before it waits for a receipt. */
+  /** Maximum number of saves that the engine requests before it waits for one to be confirmed as durable. */
   readonly savesInFlightMax?: number | undefined;
   /** Number of entries that are kept in the log after a snapshot covers them. */
   readonly retainedEntries?: number | undefined;
@@ -59,9 +59,9 @@ export interface ConformanceCase<Result = void> {
   readonly run: () => Result;
 }
 
-/** An engine and its cluster as the cases see them. The cases do not look into messages. */
+/** An engine with any message type. The type does not matter, because the cases do not inspect messages. */
 export type Engine = EngineUnderTest<EngineMessage>;
-/** See {@link Engine}. */
+/** A cluster that a test case drives step by step. Like {@link Engine}, it allows any message type. */
 export type Cluster = SteppedCluster<EngineMessage>;
 
 /** Test functions by case name. */
@@ -110,7 +110,7 @@ export function deliverOnce(cluster: Cluster): void {
   for (const message of cluster.network.splice(0)) cluster.deliver(message);
 }
 
-/** Elects a node while no time passes for the old leader, which therefore still considers itself leader. */
+/** Elects a node without advancing the time, so that an isolated old leader still considers itself leader. */
 export function electUnnoticed(cluster: Cluster, id: NodeId): void {
   for (const each of cluster.nodes.keys()) cluster.step(each, { type: 'forgetLeader' });
   cluster.elect(id);

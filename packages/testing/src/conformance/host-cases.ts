@@ -1,8 +1,8 @@
-/** Cases about a host that fails in its duties. The engine must then stall, and stay safe. */
+/** Cases in which the host (the code that runs the engine) fails to save or apply. The engine must stall safely. */
 import { assert } from '../stepped/contract-check.js';
 import { assertCommands, clusterOf, clusterWithLeader, type EngineCases, proposeAs } from './engine-trial.js';
 
-/** Cases about lost saves, receipts out of order, and entries that are not applied yet. */
+/** Cases about lost saves, receipts (confirmations of saves) out of order, and entries that are not applied yet. */
 export const hostCases: EngineCases = {
   'acknowledges nothing and saves nothing more while a save has no receipt': (engine) => {
     const cluster = clusterWithLeader(engine);

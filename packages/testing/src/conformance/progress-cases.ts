@@ -1,4 +1,4 @@
-/** Cases about progress on slow disks, behind slow snapshots, and while the members change. */
+/** Cases about progress on slow disks, during slow snapshot transfers, and while the members change. */
 import type { EngineMessage, NodeId } from '@synod/core';
 import { assert } from '../stepped/contract-check.js';
 import {
@@ -75,7 +75,7 @@ export const progressCases: EngineCases = {
     cluster.receive([offer]);
     const acknowledgements = cluster.network.splice(0);
     writeAndCompact(cluster, 1);
-    // Acknowledging the snapshot is not the end of catching up.
+    // `n3` acknowledges the snapshot but still lacks the entries after it, so the leader must continue to keep them.
     cluster.receive([...acknowledgements, ...heartbeatAnswers(cluster)]);
     writeAndCompact(cluster, 2);
     cluster.heal();
@@ -174,7 +174,10 @@ function repairDisks(cluster: Cluster): void {
   for (const { id, up } of cluster.nodes.values()) if (up) cluster.save(id);
 }
 
-/** Lets many elections of `n2` fail: `n1` is down and lacks an entry, and the disk of `n3` is far too slow. */
+/**
+ * Makes elections fail repeatedly. `n1` is down, so `n2` needs the vote of `n3`, whose disk is far too slow. `n1` also
+ * lacks an entry that the others have committed.
+ */
 function failElections(cluster: Cluster, saveTicks: number): void {
   cluster.crash('n1');
   cluster.propose(awaitLeader(cluster), 'a');
@@ -211,7 +214,7 @@ function clusterInTransfer(
 
 /** Runs until the leader offers a snapshot to `id`. Then isolates that node, and returns the undelivered offer. */
 function interceptOffer(engine: Engine, cluster: Cluster, id: NodeId): EngineMessage {
-  // Only the leader may send the snapshot.
+  // Cut the links from the other followers, so that the snapshot can come only from the leader.
   for (const peer of cluster.nodes.keys()) if (peer !== 'n1') cluster.cut(peer, id);
   for (let steps = 0; steps < 1000; steps++) {
     const message = cluster.network.shift();

@@ -238,7 +238,7 @@ export class TransportTrial {
   }
 }
 
-/** Returns an incarnation derived from a node id. */
+/** Returns an incarnation (the unique id of a node's storage) derived from a node id. */
 export function incarnationOf(id: NodeId): string {
   const digits = Array.from(id, (character) => character.charCodeAt(0).toString(16)).join('');
   return digits.padEnd(32, '0').slice(0, 32);

@@ -1,4 +1,4 @@
-/** The directories of a simulated drive. Directories are durable immediately, but the names in them are not. */
+/** The directories of a simulated drive. A new directory is durable at once, but the file names in it need a sync. */
 
 import type { Random } from '@synod/core';
 import type { DriveFile } from './drive-file.js';
@@ -101,7 +101,7 @@ class DriveFolder {
     return [...this.#current.keys()];
   }
 
-  /** Number of changes so far. A sync that starts now covers them. */
+  /** Number of changes so far. Read it when a sync starts, and pass it to `sync` when that sync completes. */
   get changed(): number {
     return this.#changed;
   }

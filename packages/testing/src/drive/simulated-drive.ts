@@ -25,7 +25,7 @@ export interface DriveOptions {
   /**
    * Decides when an operation completes: calls `done` at some later time, or never. Default: in a microtask.
    *
-   * @param done - Completes it.
+   * @param done - Completes the operation.
    */
   readonly pace?: ((operation: DriveOperation, done: () => void) => void) | undefined;
 }
@@ -111,7 +111,7 @@ export class SimulatedDrive {
    * Makes all operations fail after a given number of further operations, as if the power was lost. Once they fail,
    * call {@link SimulatedDrive.crash} to simulate the loss of unsynced data.
    *
-   * @param operations - Number of further operations to start; the last one has no effect. `Infinity` cancels a
+   * @param operations - Number of further operations that still start normally. `Infinity` cancels a
    * scheduled failure.
    */
   crashAfter(operations: number): void {
@@ -144,8 +144,8 @@ export class SimulatedDrive {
   }
 
   /**
-   * Flips one durable bit (bit rot). The range of a file's last sync is excluded unless the file was synced only once,
-   * because at the end of a log, corruption cannot be distinguished from an incomplete write.
+   * Flips one durable bit (bit rot). A file that was synced more than once is assumed to be a log, and the bytes of its
+   * last sync are never chosen. Recovery could not tell corruption there from an incomplete write.
    *
    * @returns The position, or `undefined` if no byte qualifies.
    */

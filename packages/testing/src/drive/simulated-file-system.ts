@@ -99,7 +99,7 @@ class SimulatedFileHandle implements FileHandle {
       const growth = offset + part.length - this.#file.length;
       if (refused === undefined && growth > 0 && growth > this.#drive.space())
         refused = driveError('ENOSPC', 'write');
-      // From now on a crash may keep any part of the write.
+      // Apply the write before its promise settles, so that a crash in between can keep any part of it.
       if (refused === undefined) this.#file.write(offset, part);
       else if (isPlatform(refused)) {
         const drawn = random.integer(0, part.length + 1);

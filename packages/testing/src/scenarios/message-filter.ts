@@ -4,10 +4,10 @@ import { covers, type Link } from '../stepped/stepped-cluster.js';
 import { ScenarioError } from './script.js';
 
 /**
- * Returns the messages that the words after `deliver`, `drop` or `duplicate` select, oldest first. A word is a link, the
- * beginning of a message's description, a maximum number of messages, or `last`.
+ * Returns the messages that the words after `deliver`, `drop` or `duplicate` select, oldest first. Each word is a link
+ * (`n1->n2`), the beginning of a message's description (`vote`), a maximum number of messages, or `last`.
  *
- * @param held - Links whose messages are selected only if the words name a link.
+ * @param held - Links that a `hold` directive has paused. Their messages are skipped if `words` contains no link.
  * @throws {@link ScenarioError} when no message matches.
  */
 export function selectMessages<Message extends EngineMessage>(

@@ -1,4 +1,7 @@
-/** Runs a scenario with a real engine: the directives for the whole cluster, those for one node, and the claims. */
+/**
+ * Runs a scenario (a test script) with a real engine. Each command of the script, called a directive, acts on the whole
+ * cluster, acts on one node, or checks a claim (an assertion).
+ */
 
 import {
   type EngineMessage,
@@ -363,8 +366,8 @@ function change(run: ScenarioRun, node: ScenarioNode, words: Words): void {
 }
 
 /**
- * Returns the new membership. Members keep their ordinals; the ordinal of a new member is its position among the nodes
- * of the scenario.
+ * Returns the membership that `list` describes. Existing members keep their ordinals (member numbers). The ordinal of a
+ * new member is its position among the nodes of the scenario.
  */
 function membershipOf(run: ScenarioRun, node: ScenarioNode, list: string): Membership {
   const known = new Map(node.engine.status().membership.members.map(({ id, ordinal }) => [id, ordinal]));

@@ -1,4 +1,7 @@
-/** The state of a running scenario: its stepped cluster, the results of its requests, and its output. */
+/**
+ * The state of a running scenario: its cluster, the results of its requests, and its output. A scenario is a test
+ * script whose commands, called directives, drive the cluster step by step.
+ */
 import {
   type ConsensusEngine,
   type DurableWrite,
@@ -110,7 +113,7 @@ export class ScenarioRun {
     this.#silent--;
   }
 
-  /** Creates the group. The first effects only save the initial state, so they are left out of the output. */
+  /** Creates the cluster. Prints nothing, because the engines only save their initial state at this point. */
   found(ids: readonly NodeId[], learners: readonly NodeId[], options: ReadonlyMap<string, string>): void {
     if (this.#cluster !== undefined)
       throw new ScenarioError('a scenario can have only one cluster directive');

@@ -4,7 +4,7 @@
  */
 import { parseString } from '@synod/core/toolkit';
 
-/** A scenario is invalid, or one of its claims is false. */
+/** A scenario is invalid, or one of its assertions (`claim` directives) is false. */
 export class ScenarioError extends Error {
   /** Always `ScenarioError`. */
   override readonly name = 'ScenarioError';

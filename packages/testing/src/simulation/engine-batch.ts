@@ -1,6 +1,6 @@
 /**
- * Runs many seeds of the engine-only simulation, which models the runtime, the storage and the network. It is faster than
- * `simulate` of `@synod/simulator`, which runs the same subjects on the real runtime.
+ * Runs many seeds of the engine-only simulation, which models the runtime, the storage and the network. It is faster
+ * than `simulate` of `@synod/simulator`, which runs the same engines and workloads on the real runtime.
  */
 
 import { type EngineMessage, InvalidArgumentError, type StateMachine } from '@synod/core';

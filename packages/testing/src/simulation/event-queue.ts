@@ -24,7 +24,7 @@ export class EventQueue {
     return this.#ran;
   }
 
-  /** Adds a value to the trace hash. */
+  /** Mixes a value into the digest that `traceHash` returns. */
   trace(what: number): void {
     this.#trace.number(what);
   }

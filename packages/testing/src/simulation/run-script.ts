@@ -21,7 +21,7 @@ export interface Finding {
   readonly atUs: number;
 }
 
-/** What every simulation counts, in one run or in a batch of them. */
+/** Counters of a simulation, for one run or summed over a batch of runs. */
 export interface RunCounts {
   /** Number of events. */
   readonly events: number;
@@ -29,7 +29,7 @@ export interface RunCounts {
   readonly answered: number;
   /** Number of injected faults, by kind. */
   readonly faults: Readonly<Record<string, number>>;
-  /** Number of times that each situation was reached, by name. */
+  /** Number of times that each situation of interest, such as `log truncated`, occurred. */
   readonly coverage: Readonly<Record<string, number>>;
 }
 
@@ -64,7 +64,7 @@ export function runScript<Message extends EngineMessage, Machine extends StateMa
   parseKnown(options, 'options', ['onInput']);
   parseObject(script, 'script');
   parseObject(subject, 'subject');
-  // The cluster passes on only messages of the subject's engine.
+  // The cast is safe, because `onInput` gets only messages that `subject.engine` has produced.
   const cluster = new SimulatedCluster(script, subject, options as RunOptions<EngineMessage>);
   const faults = new Faults(cluster);
   let finding: Finding | undefined;
@@ -103,7 +103,7 @@ function report(cluster: SimulatedCluster, faults: Faults, finding: Finding | un
   };
 }
 
-/** Destination of a recording, and the virtual time between its fingerprints. */
+/** Where to write a recording, and how often (in virtual time) to record a hash of each engine's state. */
 export type RecordingOptions = Pick<RecorderOptions<EngineMessage>, 'write' | 'checkEveryUs'>;
 
 /**

@@ -21,18 +21,18 @@ export type Claim =
   | { readonly type: 'candidacy'; readonly term: Term }
   /** The sender leads a term. */
   | { readonly type: 'leads'; readonly term: Term }
-  /** The sender has the leader's log through an index, and knows the term. */
+  /** The sender has stored the leader's log up to the index `through`, and its own term is at least `term`. */
   | { readonly type: 'holds'; readonly term: Term; readonly through: number }
   /** The sender promises a proposer, which can be itself, not to vote in a lower ballot (Paxos). */
   | { readonly type: 'promise'; readonly term: Term; readonly proposer: NodeId }
-  /** The sender has voted in these slots in a ballot (Paxos). */
+  /** The sender has voted in the ballot `term` for the slots (log indexes) in `ranges` (Paxos). */
   | {
       readonly type: 'accepted';
       readonly term: Term;
       readonly ranges: readonly { readonly from: number; readonly through: number }[];
     };
 
-/** The term and vote in a hard state, for checking that claims are durable. */
+/** The term and vote that an engine has saved (its hard state), for checking that claims are durable. */
 export interface DurableVote {
   /** Latest known term. */
   readonly term: Term;
@@ -56,8 +56,8 @@ export interface CheckedEngine<Message extends EngineMessage> {
   voteBallot?(hardState: Uint8Array | undefined, entry: Entry): Term | undefined;
   /**
    * Whether the nodes that have durably stored an entry form a quorum. Default: a majority of each set of voters in the
-   * membership. With other quorums, use scripts without a recovery phase, because that phase keeps only a bare majority
-   * of the nodes running.
+   * membership. If your engine has other quorums, set `recovers: false` in its scripts. That skips the final liveness
+   * check, which keeps only a bare majority of the voters running.
    *
    * @param membership - The membership in effect at the index of the entry.
    * @param holds - Whether a node stores the entry.
@@ -146,8 +146,8 @@ export interface Workload<Machine extends StateMachine<Output>, Input, Output> {
   /** Answers a read-only request. Called on any node after a linearizable read barrier. */
   read?(machine: Machine, input: Input): Output;
   /**
-   * What a client does when it gets no answer: `repeat` sends the same bytes again, which the state machine must
-   * recognise; `giveUp` leaves the outcome unknown and continues as a new client. Default `giveUp`.
+   * What a client does when a command gets no answer. With `repeat`, it resends the bytes, so the state machine must
+   * detect duplicates. With `giveUp`, it leaves the outcome unknown and continues as a new client. Default `giveUp`.
    */
   readonly withoutAnswer?: 'repeat' | 'giveUp';
   /**
@@ -175,11 +175,11 @@ export interface Subject<Message extends EngineMessage, Machine extends StateMac
 
 /** Callbacks during a run. */
 export interface RunOptions<Message extends EngineMessage> {
-  /** Called with every input just before the engine processes it. `starts` is the number of the node's starts. */
+  /** Called with every input just before the engine processes it. `starts` counts how often the node has started. */
   readonly onInput?:
     | ((atUs: number, node: NodeId, starts: number, input: EngineStep<Message>) => void)
     | undefined;
 }
 
-/** A subject as the simulated cluster sees it. The cluster does not look into messages, requests and answers. */
+/** A `Subject` without its specific types. The simulated cluster treats messages, requests and answers as opaque. */
 export type AnySubject = Subject<EngineMessage, StateMachine<unknown>, unknown, unknown>;

@@ -1,6 +1,7 @@
 /**
- * Checks an engine's effects against the invariants that apply to all engines, including the safety properties (Raft
- * figure 3; Paxos Made Simple §2.2): at most one leader per term, and the same entry at each index on all nodes.
+ * Checks an engine's effects (its writes, messages and other output) against the invariants that apply to all engines.
+ * These include the safety properties (Raft figure 3; Paxos Made Simple §2.2): at most one leader per term, and the
+ * same committed entry at each index on all nodes.
  */
 import {
   type Effects,
@@ -28,7 +29,7 @@ export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) fail(message);
 }
 
-/** Reports a violated rule. Checks that run at every step use it, so that they build no message unless they fail. */
+/** Throws for a violated rule. Frequent checks use this instead of `assert`, to build the message only on failure. */
 export function fail(message: string): never {
   throw new ConformanceError(`the contract requires: ${message}`);
 }
@@ -40,7 +41,7 @@ export class ContractChecker {
   readonly #sequences = new Map<NodeId, number>();
   readonly #commitIndexes = new Map<NodeId, LogIndex>();
 
-  /** Called when a node restarts: its saves are numbered from 1 again, and it may know fewer commits. */
+  /** Called when a node restarts: its saves are numbered from 1 again, and its commit index may go back. */
   restarted(id: NodeId): void {
     this.#sequences.delete(id);
     this.#commitIndexes.delete(id);

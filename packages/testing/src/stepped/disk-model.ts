@@ -22,7 +22,7 @@ export class DiskModel {
   entries = new Map<LogIndex, Entry>();
   /** The stored snapshot. Set by the caller. */
   snapshot: SnapshotMeta | undefined;
-  /** Damage that a new engine is told of, so that it repairs its log. Set and cleared by the caller. */
+  /** Damage that `recover` reports to a new engine, which then repairs its log. Set and cleared by the caller. */
   damage: StorageDamage | undefined;
 
   /** Makes one write durable. */
@@ -44,7 +44,7 @@ export class DiskModel {
     return (this.snapshot?.index ?? 0) >= index || this.entries.get(index)?.term === term;
   }
 
-  /** Returns a copy, like one that an operator makes of a data directory. */
+  /** Returns an independent copy of the disk, like a backup of a data directory. */
   copy(): DiskModel {
     return Object.assign(new DiskModel(), this, { entries: new Map(this.entries) });
   }

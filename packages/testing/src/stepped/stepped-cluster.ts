@@ -27,7 +27,7 @@ import { type NodeActivity, type NodeEnvironment, SteppedNode } from './stepped-
 export interface SteppedClusterOptions<Message extends EngineMessage> {
   /** Creates a node's engine, at its first start and at each restart. `restarts` counts from 0. */
   readonly create: (start: EngineStart, restarts: number) => ConsensusEngine<Message>;
-  /** Codec for its messages. */
+  /** Codec for the engine's messages. */
   readonly codec: MessageCodec<Message>;
   /** Voters of the new group. Default `n1 n2 n3`. */
   readonly ids?: readonly NodeId[] | undefined;
@@ -41,11 +41,11 @@ export interface SteppedClusterOptions<Message extends EngineMessage> {
   readonly disks?: Readonly<Record<NodeId, DiskModel>> | undefined;
   /** Whether to check the engine contract at every step. Default `true`. Without the checks, steps are faster. */
   readonly checks?: boolean | undefined;
-  /** Is told everything that a node does, in order, from the node's first start on. Default: none. */
+  /** Called for every activity of every node, in order, beginning with the node's first start. Default: none. */
   readonly observe?: ((node: SteppedNode<Message>, activity: NodeActivity<Message>) => void) | undefined;
 }
 
-/** One direction between two nodes; `*` stands for every node. */
+/** A one-way link between two nodes; `*` stands for every node. */
 export interface Link {
   readonly from: NodeId;
   readonly to: NodeId;
@@ -171,7 +171,7 @@ export class SteppedCluster<Message extends EngineMessage> {
     for (const node of this.nodes.values()) node.autoSave = autoSave;
   }
 
-  /** Makes all pending saves of a node durable, including those that result from them. */
+  /** Makes all pending saves of a node durable, and also any further saves that the engine issues in response. */
   save(id: NodeId): void {
     const node = this.node(id);
     while (node.unsaved.length > 0) node.saveOldest();
@@ -241,8 +241,8 @@ export class SteppedCluster<Message extends EngineMessage> {
   }
 
   /**
-   * Passes messages to their receivers, even over a cut link or from a crashed sender. They are encoded together and
-   * decoded from one copy of the bytes, because engines keep views of them.
+   * Passes messages to their receivers, even over a cut link or from a crashed sender. The messages are encoded into a
+   * reused buffer. They are decoded from a copy of that buffer, because engines keep references to the decoded bytes.
    */
   receive(messages: readonly Message[]): void {
     const codec = this.#codec;
@@ -283,7 +283,7 @@ export function covers(links: readonly Link[], message: EngineMessage): boolean 
   return false;
 }
 
-/** Parses a member list such as `n1 n2 (n4)`: learners are in parentheses, and the number in an id is the ordinal. */
+/** Parses a member list such as `n1 n2 (n4)`. Learners are in parentheses. The member `n4` gets `ordinal` 4. */
 export function membersOf(list: string): Membership {
   parseString(list, 'list');
   const members = list.split(' ').map((item) => {

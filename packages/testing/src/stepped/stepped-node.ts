@@ -23,21 +23,21 @@ import type { DiskModel } from './disk-model.js';
 
 /** Something that a node does. */
 export type NodeActivity<Message extends EngineMessage> =
-  /** It has taken effects from its engine, and executes them next. */
+  /** The node has taken effects (writes, messages and other output) from its engine, and executes them next. */
   | { readonly type: 'effects'; readonly effects: Effects<Message> }
-  /** It has added a message to the end of the network. */
+  /** The node has sent a message, which is now the last element of the cluster's `network`. */
   | { readonly type: 'sent'; readonly message: Message }
-  /** It has started a save that is not durable immediately. */
+  /** The node has started a save that is not durable immediately. */
   | { readonly type: 'saving'; readonly write: DurableWrite }
   /** A write has become durable: immediately, or after it was pending. */
   | { readonly type: 'saved'; readonly write: DurableWrite; readonly wasPending: boolean }
-  /** It has restored its state machine from a snapshot. */
+  /** The node has restored its state machine from a snapshot. */
   | { readonly type: 'restored'; readonly snapshot: SnapshotMeta }
-  /** It has applied entries. */
+  /** The node has applied entries. */
   | { readonly type: 'applied'; readonly entries: readonly Entry[] }
-  /** It answers a read. */
+  /** The node answers a read. */
   | { readonly type: 'answered'; readonly read: ReadReady }
-  /** It has refused a request. */
+  /** The node has refused a request. */
   | { readonly type: 'refused'; readonly refusal: Refusal };
 
 /** What all nodes of a cluster share. */
@@ -54,8 +54,9 @@ export interface NodeEnvironment<Message extends EngineMessage> {
 type MachineWork = SnapshotMeta | readonly Entry[];
 
 /**
- * A node. It does all its work immediately, unless one of the `auto` fields is turned off; that work then waits for a
- * call. The caller may clear the lists of results.
+ * A node that by default does all its work immediately. Turn off one of the `auto` fields to hold back that kind of
+ * work until you request it: with `autoSave` off, for example, saves wait for `saveOldest`. You may clear the recorded
+ * results (`applied`, `reads`, `refused` and `events`).
  */
 export class SteppedNode<Message extends EngineMessage> {
   /** The node's id. */
@@ -66,7 +67,7 @@ export class SteppedNode<Message extends EngineMessage> {
   engine: ConsensusEngine<Message>;
   /** Whether the node is running. A node that is down ignores inputs, and loses its pending saves when it restarts. */
   up = true;
-  /** Whether effects are executed after each input. If not, inputs accumulate into one turn, as on a busy node. */
+  /** Whether the engine's effects are executed after each input. If not, they accumulate, as on a busy node. */
   autoExecute = true;
   /** Whether saves are durable immediately. If not, they wait for {@link SteppedNode.saveOldest}. */
   autoSave = true;
@@ -78,7 +79,7 @@ export class SteppedNode<Message extends EngineMessage> {
   applied: Entry[] = [];
   /** Index of the state machine: the last applied entry or installed snapshot. */
   machineIndex: LogIndex = 0;
-  /** Answered reads: the read index by read context. */
+  /** The read index of each answered read, keyed by the `context` number that identifies the read. */
   readonly reads = new Map<number, LogIndex>();
   /** All refusals. */
   refused: Refusal[] = [];
@@ -127,7 +128,7 @@ export class SteppedNode<Message extends EngineMessage> {
     return this.applied.filter((entry) => entry.kind === 'command').map((entry) => decodeUtf8(entry.data));
   }
 
-  /** Position and membership of the state machine, which a snapshot would have now. */
+  /** Index, term and membership of the state machine: the metadata of a snapshot that is taken now. */
   get machine(): SnapshotMeta {
     return { index: this.machineIndex, term: this.#machineTerm, membership: this.#machineMembership };
   }
@@ -198,7 +199,7 @@ export class SteppedNode<Message extends EngineMessage> {
     else this.#reports.push(report);
   }
 
-  /** Passes the reports that were held back to the engine, and turns `autoReport` on. */
+  /** Turns `autoReport` on, and tells the engine the outcomes of the snapshot transfers that ended while it was off. */
   releaseReports(): void {
     this.autoReport = true;
     for (const report of this.#reports.splice(0)) this.engine.step(report);
@@ -219,7 +220,7 @@ export class SteppedNode<Message extends EngineMessage> {
   }
 
   #execute({ send, save, snapshots, committed, reads, refused }: Effects<Message>): void {
-    // Uses an index instead of `for...of`, which allocates at each step if V8 sees both frozen and normal arrays.
+    // Avoid `for...of`: this loop sees both frozen and normal arrays, so V8 would allocate at each step.
     for (let position = 0; position < send.length; position++) {
       const message = send[position];
       if (message !== undefined) this.#send(message);

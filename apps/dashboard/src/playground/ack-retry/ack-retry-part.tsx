@@ -1,4 +1,7 @@
-/** The part on ack-retry: the packets on a link that the user adjusts, and the sender's window and goodput. */
+/**
+ * The playground's tab on acknowledgements and retransmission. It shows the packets on a simulated link that the
+ * user adjusts, and charts of the sender's congestion window and goodput.
+ */
 import { Figures, Panel } from '../../components/containers.js';
 import { Slider } from '../../components/fields.js';
 import { TimeChart } from '../../components/time-chart.js';
@@ -15,7 +18,7 @@ const legend = {
 };
 const formatMbit = (mbit: number) => `${Number(mbit.toFixed(2))} Mbit/s`;
 
-/** The part. */
+/** Renders the tab: the settings of the link, the packets in flight, and the charts. */
 export function AckRetryPart() {
   const { model, change, controls } = useAnimation(() => new Transfer(), 0.25);
   const { settings, counts } = model;
@@ -65,7 +68,10 @@ export function AckRetryPart() {
   );
 }
 
-/** The two ends, and the packets between them. The packets of one kind are one path, because there can be hundreds. */
+/**
+ * Draws the sender, the receiver and the packets between them. All packets of one kind share a single SVG path, because
+ * there can be hundreds.
+ */
 function Wire({ transfer }: { readonly transfer: Transfer }) {
   const { nowMs, queued, toReceiver, toSender } = transfer;
   const marks = [...toReceiver, ...toSender].flatMap((packet) => markOf(packet, nowMs) ?? []);

@@ -1,11 +1,11 @@
-/** An endless transfer between a real sender and receiver at their defaults, over a simulated link. */
+/** An endless transfer over a simulated link, using `@synod/integrity`'s sender and receiver with default options. */
 import { Random } from '@synod/core';
 import { DeliveryReceiver, DeliverySender, type Segment, segmentBytes } from '@synod/integrity';
 
-/** The link. Delay and loss apply in both directions, and the rate only towards the receiver. */
+/** Settings of the link. Delay and loss apply in both directions. The rate `mbit` applies only towards the receiver. */
 export interface Link {
   readonly mbit: number;
-  /** One way. */
+  /** One-way delay. */
   readonly delayMs: number;
   /** Probability that a packet is lost. */
   readonly loss: number;
@@ -34,11 +34,11 @@ interface Sample {
   readonly arrived: number;
 }
 
-/** Packets that can wait for the link. Further ones are dropped. */
+/** Capacity of the link's queue. Packets that arrive while the queue is full are dropped. */
 export const queuePackets = 32;
 
 const block = new Uint8Array(1100);
-/** More than the sender can send in one step, so that it never waits for blocks. */
+/** The batch of blocks that refills the sender's queue. It is large enough that the sender never runs out of data. */
 const offered: readonly Uint8Array[] = Array(256).fill(block);
 const sampleMs = 100;
 const samplesPerSecond = 1000 / sampleMs;
@@ -113,7 +113,7 @@ export class Transfer {
   #transmit(packets: Packet[], kind: Packet['kind'], bytes: Uint8Array, leavesMs: number): void {
     const isLost = this.#random.chance(this.settings.loss);
     if (isLost) this.counts.lost++;
-    // The link keeps the order of packets when its delay is lowered.
+    // A packet never arrives before the previous one, even if the user has just lowered the delay.
     const arrivesMs = Math.max(leavesMs + this.settings.delayMs, packets.at(-1)?.arrivesMs ?? 0);
     packets.push({ kind, bytes, leavesMs, arrivesMs, isLost });
   }

@@ -1,4 +1,4 @@
-/** The part on load balancing: four strategies side by side, with servers that the user adjusts. */
+/** The playground's tab on load balancing: four strategies side by side, with servers that the user adjusts. */
 import { Figures } from '../../components/containers.js';
 import { Checkbox, Slider } from '../../components/fields.js';
 import { TimeChart } from '../../components/time-chart.js';
@@ -8,13 +8,13 @@ import { chartSeconds, useAnimation } from '../animation.js';
 import { Legend } from '../legend.js';
 import { type Client, type Request, type Server, type Statistics, statisticsMs, Traffic } from './traffic.js';
 
-/** A strip shows the requests of this time. */
+/** Time span of a `Strip`, the small chart that draws a server's latest requests as bars. */
 const stripMs = 1000;
-/** Latency of a bar that has the full height of its strip. */
+/** The latency at which a request's bar reaches the full height of the strip. */
 const barMsMax = 150;
 const legend = { data: 'a request, as high as its latency', failure: 'a failed request' };
 
-/** The part. */
+/** Renders the tab: the settings of the servers, a panel for each strategy, and the charts. */
 export function BalancingPart() {
   const { model, change, controls } = useAnimation(() => new Traffic(), 0.25);
   const { settings, clients, nowMs } = model;
@@ -105,7 +105,7 @@ function StrategyPanel({ client, nowMs }: { readonly client: Client; readonly no
   );
 }
 
-/** The latest requests to one server. They enter at the right, and grow until they are answered. */
+/** Draws a server's latest requests. Each bar enters at the right and grows until its request is answered. */
 function Strip({ requests, nowMs }: { readonly requests: readonly Request[]; readonly nowMs: number }) {
   const x = ({ startMs }: Request) => startMs - nowMs + stripMs;
   const bars = requests

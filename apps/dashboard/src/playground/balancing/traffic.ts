@@ -1,6 +1,6 @@
 /**
- * Four real balancers that get the same requests. Each has its own copy of the simulated servers, and no option but its
- * strategy and a seed.
+ * Simulates four instances of the real `Balancer` that get the same requests. Each has its own copy of the simulated
+ * servers. Apart from the strategy and its random seed, they use the default options.
  */
 import {
   AdaptiveRoundRobin,
@@ -28,7 +28,7 @@ export interface Server {
   readonly isDown: boolean;
 }
 
-/** A request that was sent to a server. Its end can be in the future. */
+/** A request that was sent to a server. Its outcome is computed when it is sent, so `endMs` can be in the future. */
 export interface Request {
   readonly server: string;
   readonly startMs: number;
@@ -68,7 +68,7 @@ const strategies: Readonly<Record<string, (random: Random) => Strategy>> = {
   'Round robin': (random) => new RoundRobin({ random }),
   Weighted: (random) => new SmoothWeightedRoundRobin({ random }),
   'Least request': (random) => new LeastRequest({ random }),
-  // What a balancer without the option `strategy` creates, but with a seed.
+  // The same strategy that a `Balancer` uses by default, but with a seeded `random`.
   Default: (random) => new PriorityTiers({ random, strategy: () => new AdaptiveRoundRobin({ random }) }),
 };
 
@@ -127,7 +127,7 @@ export class Client {
     this.balancer = new Balancer({ endpoints: firstServers, strategy });
   }
 
-  /** Ends the requests that are due, and sends a new one if there is a demand. */
+  /** Completes the requests whose `endMs` has been reached, and sends a new request if `demand` is given. */
   step(nowMs: number, demand: Demand | undefined): void {
     for (const [request, pick] of this.#open) {
       if (request.endMs > nowMs) continue;

@@ -1,4 +1,4 @@
-/** The part on checksums: the sum modulo a prime beside CRC-32C, on a message that the user damages. */
+/** The playground's checksum tab. Compares a sum modulo a prime with CRC-32C, on a message that the user damages. */
 import { encodeUtf8 } from '@synod/core';
 import { useState } from 'preact/hooks';
 import { Figures, Panel, Table } from '../../components/containers.js';
@@ -14,7 +14,7 @@ const verdicts = {
   missed: { tone: 'bad', text: 'misses the damage' },
 } as const;
 
-/** The part. */
+/** Renders the checksum tab. */
 export function ChecksumsPart() {
   const [text, setText] = useState('Pay 1900 to Alice');
   const [prime, setPrime] = useState(251);
@@ -78,7 +78,7 @@ export function ChecksumsPart() {
 
 type NumberState = readonly [number, (value: number) => void];
 
-/** Each received byte below the byte that was sent at its position. */
+/** Shows the bytes in two rows: the sent bytes above, and the received bytes below. */
 function Bytes(properties: { sent: Uint8Array; received: Uint8Array; state: NumberState }) {
   const {
     sent,

@@ -13,7 +13,7 @@ export interface Damage {
   readonly replace: (bytes: readonly number[], at: number) => readonly number[];
 }
 
-/** What a checksum says about a message that was received. */
+/** The checksums of the sent and the received message, and whether comparing them detects the damage. */
 export interface Check {
   readonly sent: number;
   readonly received: number;
@@ -75,7 +75,10 @@ export const damages: readonly [Damage, ...Damage[]] = [
   },
 ];
 
-/** Damages a message at a position, or as close to it as the damage fits. A message that is too short stays intact. */
+/**
+ * Damages a message at `position`, or earlier if the damage would run past the end. A message that is shorter than the
+ * damage's `width` stays intact.
+ */
 export function applyDamage(sent: Uint8Array, { width, replace }: Damage, position: number): Uint8Array {
   const at = Math.min(position, sent.length - width);
   if (at < 0) return sent;
@@ -95,7 +98,7 @@ export function check(sent: Uint8Array, received: Uint8Array, prime: number): Bo
   return { sum: checkWith((bytes) => checksum(bytes, prime)), crc: checkWith((bytes) => crc32c(bytes)) };
 }
 
-/** Applies a damage at each position at which it changes the message, and counts how often each checksum misses it. */
+/** Tries `damage` at every position, and counts each checksum's misses. Tries that change nothing are not counted. */
 export function countMisses(
   sent: Uint8Array,
   damage: Damage,

@@ -1,4 +1,4 @@
-/** Shows both engines side by side under the current script: the role of each node over time, and a few figures. */
+/** Compares Raft and Multi-Paxos under the same writes and faults: each node's role over time, and a few totals. */
 import { useMemo } from 'preact/hooks';
 import { Button } from '../../components/button.js';
 import { Figures } from '../../components/containers.js';
@@ -102,7 +102,7 @@ interface LanesProperties {
   readonly show: (atUs: number) => void;
 }
 
-/** One lane for each node. A click goes to that time; with the keyboard, the viewer's slider does the same. */
+/** Draws a timeline for each node. A click jumps to that time. Keyboard users can use the viewer's slider instead. */
 function Lanes({ run, summary: { endMs, periods, confirmations }, nowUs, show }: LanesProperties) {
   const x = (ms: number) => `${(100 * ms) / endMs}%`;
   const nodes = [...periods.keys()];

@@ -1,10 +1,10 @@
-/** Summarizes a run, so that two engines can be compared under one script. */
+/** Summarizes a simulated run, so that Raft and Multi-Paxos can be compared under the same writes and faults. */
 import type { NodeId } from '@synod/core';
 import type { DisplayedState } from '../../components/marks.js';
 import type { Step } from '../../viewer/trace.js';
 import { endMsOf, type Run } from './simulation.js';
 
-/** A time in which a node had one role. */
+/** An interval during which a node kept the same role. */
 interface Period {
   readonly role: DisplayedState;
   readonly fromMs: number;
@@ -15,7 +15,7 @@ interface Period {
 export interface Summary {
   readonly endMs: number;
   readonly periods: ReadonlyMap<NodeId, readonly Period[]>;
-  /** The steps in which a node confirmed a write, once for each write. */
+  /** For each confirmed write, the step in which a node confirmed it. A step can appear several times. */
   readonly confirmations: readonly Step[];
   readonly leadersElected: number;
   /** Time in which no running node had the role of the leader. */
@@ -51,7 +51,10 @@ function periodsOf(steps: readonly Step[], endMs: number): Period[] {
   }));
 }
 
-/** Periods can overlap, because a leader that is cut off keeps its role for a while. */
+/**
+ * Returns the total time that the periods cover, counting overlaps once. The periods of two leaders can overlap,
+ * because a leader that is cut off keeps its role for a while.
+ */
 function coveredMs(periods: readonly Period[]): number {
   let total = 0;
   let reachedMs = 0;

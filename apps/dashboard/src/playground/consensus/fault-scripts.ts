@@ -1,15 +1,15 @@
-/** Scripts on which the engines are compared. Each starts with n1 as the leader. */
+/** Predefined scripts of writes and faults, for comparing Raft with Multi-Paxos. Each starts by electing n1. */
 
 /** A script with a description. */
 interface FaultScript {
   readonly title: string;
   /** What happens, and what the engines do. */
   readonly text: string;
-  /** The parameters of the script in a link. */
+  /** The script, encoded as the query string of a playground link. */
   readonly query: string;
 }
 
-/** Returns the parameters of a link, from the actions at each time in milliseconds. */
+/** Encodes a script as a query string. `actions` maps a time in milliseconds to actions, separated by spaces. */
 function queryOf(nodeCount: number, actions: Readonly<Record<number, string>>): string {
   const timed = Object.entries(actions).flatMap(([atMs, texts]) =>
     texts.split(' ').map((text) => `${atMs}:${text}`),
@@ -17,7 +17,7 @@ function queryOf(nodeCount: number, actions: Readonly<Record<number, string>>): 
   return `nodes=${nodeCount}&seed=1&timeouts=on&script=${timed.join(',')}`;
 }
 
-/** The scripts. The playground opens with the first, in which the engines differ. */
+/** The scripts. The first is the playground's default, and shows a case in which the engines behave differently. */
 export const faultScripts: readonly [FaultScript, ...FaultScript[]] = [
   {
     title: 'One node reaches a majority',

@@ -8,10 +8,10 @@ import { type Caption, type Lesson, lessons, runLesson } from './lessons.js';
 import { type Action, formatAction, parseAction, type Script, type Setup, scriptLimits } from './script.js';
 import { type Run, runScript } from './simulation.js';
 
-/** A run, and the position of the step that is shown. */
+/** A simulated run of a script (timed writes and faults), and the position of the step that is shown. */
 export interface Scene extends Run {
   readonly position: number;
-  /** Absent once the user has changed the run. */
+  /** The guided lesson that produced the run, if any. It is cleared when the user changes the run. */
   readonly lesson?: Lesson;
   readonly captions?: readonly Caption[];
 }
@@ -31,7 +31,7 @@ export function openLesson(lesson: Lesson, engine: EngineKind): Scene {
   return { lesson, position: run.captions[0]?.step.position ?? 0, ...run };
 }
 
-/** Opens a run at its last step up to a time. */
+/** Opens a run at its last step at or before the time `atUs`. */
 export function openAt(run: Run, atUs: number): Scene {
   const { script, trace, actionSteps } = run;
   const count = trace.steps.filter((step) => step.atUs <= atUs).length;
@@ -73,7 +73,7 @@ export function formatLink({ script, lesson, position }: Scene): string {
 }
 
 /**
- * Opens the scene of a URL fragment. Missing parameters have defaults; without any, it opens the first fault script.
+ * Opens the scene of a URL fragment. Missing parameters have defaults. Without a query, opens `faultScripts[0]`.
  *
  * @throws InvalidArgumentError if a parameter is invalid.
  */

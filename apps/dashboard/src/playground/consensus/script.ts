@@ -1,4 +1,4 @@
-/** The script of a playground run. The same script always gives the same trace. */
+/** A script describes a playground run: cluster settings and timed user actions. Running it is deterministic. */
 import { type EngineKind, InvalidArgumentError, type NodeId } from '@synod/core';
 import { shorten } from '../../formatting.js';
 

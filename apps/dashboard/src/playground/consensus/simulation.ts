@@ -1,6 +1,9 @@
 /**
- * Runs a cluster in simulated time. At most one tick or delivery happens per millisecond, so a timestamp identifies a
- * point between two steps. An action that is inserted at that point leaves all earlier steps unchanged.
+ * Runs a cluster in simulated time, under a script of timed user actions such as writes and crashes. The result is a
+ * sequence of steps, each of which shows what one node did.
+ *
+ * At most one tick or message delivery happens per millisecond. An action's time therefore places it exactly between
+ * two of them, and inserting an action leaves all earlier steps unchanged.
  */
 import {
   type ConsensusEngine,
@@ -36,7 +39,7 @@ export interface Run {
   readonly actionSteps: readonly Step[];
 }
 
-/** A node, whose state machine holds the last command as its value. It reports what it does to its `builder`. */
+/** A simulated node. Its state machine is one value, which each write replaces. `builder` records the node's steps. */
 interface SimulatedNode {
   readonly id: NodeId;
   readonly builder: StepBuilder;
@@ -252,15 +255,18 @@ export class Simulation {
   }
 }
 
-/** Creates an engine at its defaults. Only a run without election timeouts, which is steered by hand, needs options. */
+/** Creates an engine. It has the default options, unless election timeouts are off and the user starts elections. */
 function createEngine({ engine, hasTimeouts }: Setup, start: EngineStart): ConsensusEngine<Message> {
   if (hasTimeouts) return protocols[engine].createEngine(start);
   return protocols[engine].createEngine({
     ...start,
-    // Ticks stop just before an election. The lower priority delays that point, so that by then the node no longer
-    // considers its leader active and can vote for another node.
+    // Let a node that has lost its leader vote for another node. It refuses votes until `electionTicks` ticks have
+    // passed without a leader's message. But `advance` stops ticking the node just before its election timeout, which
+    // can be as short as `electionTicks`. A priority below the default of 10 lengthens that timeout, so the node gets
+    // enough ticks.
     priority: 9,
-    // One entry per message. Figure 8 needs a follower that gets an old entry without the new leader's first entry.
+    // Send one entry per message. In the lesson on Figure 8 of the Raft paper, a follower must receive an old entry
+    // without also receiving the new leader's first entry.
     ...(engine === 'raft' ? { appendBytesMax: 1 } : {}),
   });
 }

@@ -1,6 +1,6 @@
 /**
- * Compares one of our packages with its peers, the best npm packages for the same job: the figures for the tables in
- * the READMEs. Speed is processor time, so that other programs on the machine hardly affect the ratios.
+ * Compares one of our packages with its peers: the best competing npm packages. The results go into the tables in the
+ * READMEs. Speed is measured in processor time, so that other programs on the machine hardly affect the ratios.
  */
 import { mkdtemp, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -16,17 +16,17 @@ import { type BenchOptions, nanosecondsEach, takeTurns } from '../harness.js';
 export interface Comparison {
   /** The peers, as `name@version`. They are installed into a temporary directory, without running their scripts. */
   readonly peers: readonly string[];
-  /** What an application imports from each package: exported names by module. */
+  /** The imports whose bundle size is measured. Each is a module and a comma-separated list of its exports. */
   readonly imports: readonly (readonly [module: string, names: string])[];
   /**
    * Prepares the jobs.
    *
-   * @param closed - Aborts after the last job, for releasing sockets.
+   * @param closed - Aborted after the last job has been measured. Use it to close sockets.
    */
   jobs(loadPeer: NodeJS.Require, closed: AbortSignal): Jobs | Promise<Jobs>;
 }
 
-/** For each job, the candidates that do it. Times are given relative to the first. */
+/** Maps each job (a task to measure) to its implementations, by name. Times are reported relative to the first one. */
 export type Jobs = Readonly<Record<string, Readonly<Record<string, Repeat>>>>;
 
 /** Does a job `count` times. */

@@ -1,4 +1,4 @@
-/** Compares the binary codec of `@synod/core` with its peer. */
+/** Compares the binary codec of `@synod/core` with protobuf.js. */
 import { ByteReader, ByteWriter } from '@synod/core';
 import { type Comparison, repeating } from './comparison.js';
 
@@ -9,7 +9,7 @@ interface Protobuf {
   readonly Reader: { create(bytes: Uint8Array): Record<'uint32' | 'string' | 'bytes', () => unknown> };
 }
 
-/** The peer is the writer and reader of protobuf.js, used without a schema. */
+/** The codec benchmark. It uses the `Writer` and `Reader` of protobuf.js directly, without a schema. */
 export const core: Comparison = {
   peers: ['protobufjs@8.8.1'],
   imports: [

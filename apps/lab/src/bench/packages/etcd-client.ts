@@ -1,4 +1,4 @@
-/** Compares `@synod/etcd-client` with `etcd3`: processor time for a call and for the import, and installed packages. */
+/** Compares `@synod/etcd-client` with `etcd3`: CPU time per call, CPU time to import, and packages installed. */
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import * as path from 'node:path';
@@ -11,10 +11,10 @@ import { concurrently, type Row, times } from '../../measuring.js';
 import { type BenchOptions, takeTurns } from '../harness.js';
 import { installPeers, measureJobs } from './comparison.js';
 
-/** The peer, as `name@version`. */
+/** The npm package to compare with, as `name@version`. */
 export const etcd3Peer = 'etcd3@1.1.2';
 
-/** Returns a table of calls and a table of imports. In both, `etcd3` comes first. */
+/** Returns two tables: the cost of each client's calls, and the cost of importing it. `etcd3` is the baseline. */
 export async function compareEtcdClients(options: BenchOptions): Promise<Row[][]> {
   const directory = await installPeers([etcd3Peer], options);
   const { Etcd3 }: typeof etcd3 = createRequire(path.join(directory, 'package.json'))('etcd3');
@@ -65,7 +65,7 @@ async function measureImports(peerDirectory: string): Promise<Row[]> {
   }));
 }
 
-/** Adds the directories of a package and of all that it depends on. */
+/** Adds the directories of a package and of its transitive dependencies to `found`, and returns `found`. */
 function addPackages(found: Set<string>, name: string, from: string): Set<string> {
   const place = path.join(from, 'node_modules', name);
   if (!existsSync(place))

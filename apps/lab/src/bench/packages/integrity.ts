@@ -7,7 +7,10 @@ import { type Comparison, type Jobs, type Repeat, repeating } from './comparison
 
 type Checksum = (data: Uint8Array) => number;
 
-/** The peers are two widely used CRC-32C packages, one native and one in JavaScript, and UDX's streams. */
+/**
+ * Compares the CRC-32C of `@synod/integrity` with two widely used packages, one native and one in JavaScript. Also
+ * compares its reliable streams over UDP with those of `udx-native`.
+ */
 export const integrity: Comparison = {
   peers: ['@node-rs/crc32@1.10.8', 'crc-32@1.2.2', 'udx-native@1.22.0'],
   imports: [
@@ -67,7 +70,7 @@ async function ownTransfer(closed: AbortSignal): Promise<Repeat> {
   );
 }
 
-/** Returns a job that writes a megabyte in chunks like those of a file, and waits until it has been read. */
+/** Returns a job that writes 1 MB and waits until it has been read. Chunks are about as large as in a file stream. */
 function transfer(writer: Duplex, reader: Duplex, closed: AbortSignal): Repeat {
   const chunk = Buffer.alloc(62_500, 'synod');
   for (const stream of [writer, reader]) closed.addEventListener('abort', () => stream.destroy());

@@ -18,7 +18,7 @@ const methods = {
 
 type CreateBirpc = (functions: typeof methods, channel: object) => { place(input: Order): Promise<unknown> };
 
-/** The time of a call includes that of its handler's side. */
+/** The RPC benchmark. The time per call includes the work of both the caller and the receiver. */
 export const calls: Comparison = {
   peers: ['birpc@4.2.0'],
   imports: [

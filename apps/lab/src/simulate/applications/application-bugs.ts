@@ -1,8 +1,11 @@
-/** Planted bugs in the client, the server and the calls of a machine, for the simulation of applications. */
+/**
+ * Bugs that are planted on purpose to check that the simulation of applications finds them. They are in the store's
+ * client and server, and in the code that replicates an application's own state machine.
+ */
 import type * as synod from 'synod';
 import { bugsIn, type PlantedBug, withFaults } from '../bugs/planted-bug.js';
 
-/** Returns a function that defines a bug which shows in the runs of one product. */
+/** Returns a function that defines bugs for the simulation of one product: the store or the state machine. */
 function bugsOf(product: 'store' | 'machine') {
   return bugsIn<typeof synod>('synod', 'index.ts', (changed) => ({ synod: changed }), { product });
 }
@@ -182,7 +185,8 @@ const bugs: readonly PlantedBug[] = [
     from: 'session.last = last;',
     to: 'session.last = Math.max(0, last - 1);',
   }),
-  // The second change alone is harmless. It makes void entries frequent.
+  // The first change is the bug: it applies entries that the leader computed from an outdated state. The second change
+  // is harmless by itself, but makes these entries frequent.
   inMachine(
     'chain-not-checked',
     'applies what a new leader has computed before it had applied its log',
@@ -228,7 +232,7 @@ const bugs: readonly PlantedBug[] = [
   }),
 ];
 
-/** All planted bugs. */
+/** All planted bugs, some with the kinds of faults that reveal them. */
 export const applicationBugs = withFaults(bugs, undefined, {
   'close-stops-renewing': ['shutdown'],
   'guard-always-holds': ['revoke', 'isolate', 'pause'],

@@ -1,4 +1,7 @@
-/** Tasks with a schedule and a share, and their rules. The simulator checks their runs and owners as holders of locks. */
+/**
+ * Simulated tasks that use a schedule (a cron job) and a share (work whose parts are divided among processes). The
+ * simulator itself checks mutual exclusion: it treats each scheduled run and each owner of a part as a lock holder.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Stage } from '@synod/simulator/internal/applications';
 import { pick } from '@synod/testing/simulation';
@@ -62,7 +65,7 @@ export function scheduleTask(stage: Stage, writes: Writes, { ttlMs }: Habits): T
     const options = { ttlMs, catchupWindowMs };
     const starting = client.schedule('tick', '* * * * * *', work, options);
     start(tasks, starting);
-    // As a framework does that closes the schedule before the store.
+    // Sometimes closes the schedule explicitly at shutdown, like a framework that closes it before the store.
     if (random.chance(0.5))
       void Promise.all([starting, process.stopping]).then(
         ([schedule]) => schedule.close({ timeoutMs: 600 }),
@@ -72,8 +75,8 @@ export function scheduleTask(stage: Stage, writes: Writes, { ttlMs }: Habits): T
 }
 
 /**
- * Continues a run in a process that shuts down. Returns `false` if the shutdown tells it to stop. A run that loses its lease
- * throws instead, as the guide demands.
+ * Keeps a run working for a while during a shutdown. Returns `false` if the shutdown aborts the run. Throws if the run
+ * loses its lease, as docs/guide/cron-jobs.md requires of a job.
  */
 async function finishSlowly(tasks: Tasks, { signal }: ScheduledRun): Promise<boolean> {
   await sleep(tasks.random.integer(0, 1500), undefined, { signal }).catch(() => undefined);
@@ -81,7 +84,11 @@ async function finishSlowly(tasks: Tasks, { signal }: ScheduledRun): Promise<boo
   return !signal.aborted;
 }
 
-/** Each occurrence that a change of the record takes from those to do must have started, or be recorded as missed or lost. */
+/**
+ * Checks that an update of the schedule's record does not silently drop an occurrence (a time at which the job is due).
+ * An occurrence that is no longer pending must have started, or be recorded as missed or lost. Returns a description of
+ * the first violation, if any.
+ */
 function findGap(
   before: Record,
   after: Record,
@@ -102,7 +109,10 @@ function findGap(
   return undefined;
 }
 
-/** Works on the parts of a share. Each must be worked on, and the members must come to differ by at most one. */
+/**
+ * Works on the parts of a share. Checks that every part is worked on, and that the numbers of parts per process
+ * eventually differ by at most one.
+ */
 export function shareParts(tasks: Tasks, client: Client, writes: Writes, { ttlMs, stopMs }: Habits): void {
   const { history } = tasks.stage.deployment;
   const duties = new Map(parts.map((part) => [part, tasks.duty(`the part ${part} is worked on`, true)]));
@@ -126,7 +136,10 @@ export function shareParts(tasks: Tasks, client: Client, writes: Writes, { ttlMs
   });
 }
 
-/** A start may reject only at a shutdown, or if it says that the process's node was refused for its empty disk. */
+/**
+ * Reports a violation if a schedule or share fails to start. A failure is allowed during a shutdown, or if the node has
+ * lost its data and the error says so.
+ */
 function start(tasks: Tasks, starting: Promise<unknown>): void {
   starting.catch((error) => {
     const isExplained = tasks.process.host.diskFault === 'empty' && /replaced or wiped/.test(`${error}`);

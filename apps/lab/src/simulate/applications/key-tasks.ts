@@ -1,4 +1,7 @@
-/** Tasks that write, read, watch and mirror keys, and compare what they see with the true history. */
+/**
+ * Simulated tasks that write, read, watch and mirror keys. They compare what they see with `history`, the simulator's
+ * record of every change that the store has applied.
+ */
 import { freshMs, type Stage, type Version } from '@synod/simulator/internal/applications';
 import { pick } from '@synod/testing/simulation';
 import type { Changes, Client, Mirror } from 'synod';
@@ -7,17 +10,17 @@ import type { Writes } from './writes.js';
 
 /** A value that a task writes. */
 export interface Written {
-  /** The number of the write. */
+  /** A number that identifies the write within the run. */
   readonly write: number;
-  /** For an update: one more than the value that it replaces. */
+  /** Set by an update: the `count` of the previous value plus one. */
   readonly count?: number;
-  /** For a guarded write: the token of its lock. */
+  /** Set by a write that requires a lock: the fencing token of that lock. */
   readonly token?: number;
 }
 
 const prefix = 'data/';
 const names = ['a', 'b', 'c'];
-/** Time within which a change arrives at an application that is served, in milliseconds. */
+/** A watch or mirror counts as up to date if it lags behind by less than this many milliseconds. */
 const deliveryMs = 1000;
 
 /** Checks every write of the tasks when the first replica applies it. */
@@ -109,7 +112,10 @@ export function watchKeys(tasks: Tasks, client: Client): void {
   );
 }
 
-/** Mirrors the keys. The mirror must equal its revision, and be fresh or say that it is not. */
+/**
+ * Keeps a mirror (a local copy) of the keys. It must match the store at `mirror.revision`. If it lags behind by more
+ * than `freshMs`, `isConnected` must be false.
+ */
 export function mirrorKeys(tasks: Tasks, client: Client): void {
   const { history } = tasks.stage.deployment;
   const isCurrent = tasks.duty('its mirror is up to date');
@@ -139,7 +145,7 @@ export function mirrorKeys(tasks: Tasks, client: Client): void {
   });
 }
 
-/** Returns for how long changes have been waiting, in milliseconds. */
+/** Returns the age of the oldest of the given changes in milliseconds, or 0 if there are none. */
 function ageOf({ nowMs }: Tasks, [first]: readonly Version[]): number {
   return nowMs - (first?.atMs ?? nowMs);
 }

@@ -1,4 +1,7 @@
-/** Tasks that lead, take locks, keep sessions and use the registry. The simulator checks the holders themselves. */
+/**
+ * Simulated tasks that use the client's recipes: elections, locks, sessions and the service registry. Mutual exclusion
+ * is checked by the simulator, not here.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Process } from '@synod/simulator/internal/applications';
 import { pick } from '@synod/testing/simulation';
@@ -13,18 +16,21 @@ export interface Habits {
   /** Names of the election and of the service, which may be the same. */
   readonly election: string;
   readonly service: string;
-  /** Prefix under which a job saves its progress, which may be the name of its election. */
+  /** Key prefix under which the elected job saves its progress. Some runs use the election's own prefix. */
   readonly progress: string;
   /** Longest time that a job needs to stop, in milliseconds. */
   readonly stopMs: number;
   /** Chance that a job resigns after a step. */
   readonly resigns: number;
-  /** Number of tasks of a process that want the lock, and how many may hold it. */
+  /** `waiters` tasks per process compete for the lock. At most `limit` tasks in total may hold it at once. */
   readonly waiters: number;
   readonly limit: number;
 }
 
-/** Runs a job on one process at a time. The job throws during an outage, and may resign or stop slowly. */
+/**
+ * Runs a job on the process that wins the election. The job throws during a simulated outage of the application's own
+ * database. It may also resign, or be slow to stop.
+ */
 export function leadJob(tasks: Tasks, client: Client, writes: Writes, habits: Habits): void {
   const { election, ttlMs, stopMs } = habits;
   const hasWorked = tasks.duty(`the job ${election} runs`, true);
@@ -81,7 +87,7 @@ export function takeLocks(
     const kind = pick(random, ['withLock', 'lock', 'tryLock'] as const);
     const timeoutMs = random.chance(0.4) ? undefined : pick(random, [5, 50, 2000]);
     const options = { ttlMs, limit, timeoutMs };
-    // The time limit ends when the lock is granted.
+    // `timeoutMs` limits only the wait for the lock. `withLock` also runs the work, so its duration has no limit.
     const limitMs = kind === 'withLock' ? Infinity : (timeoutMs ?? Infinity);
     const { value: lock } = await stage.progress.call(
       process,
@@ -99,7 +105,7 @@ export function takeLocks(
   for (let waiter = 0; waiter < waiters; waiter++) tasks.repeat(700 * (waiters + 1), step);
 }
 
-/** Writes with the guard of a lock, and returns whether that succeeded. */
+/** Writes a key on the condition that the lock is still held, and returns whether the write succeeded. */
 export async function writeUnder(
   tasks: Tasks,
   client: Client,
@@ -117,7 +123,7 @@ export async function writeUnder(
   return outcome.error === undefined;
 }
 
-/** Keeps a key in a session. The store must not expire the session while its process takes it for alive. */
+/** Keeps a key in a session. The store must not expire the session while `session.isAlive` is still true. */
 export function keepSession(tasks: Tasks, client: Client, { ttlMs }: Habits): void {
   const { history } = tasks.stage.deployment;
   const isAlive = tasks.duty('it has a session');
@@ -138,7 +144,10 @@ export function keepSession(tasks: Tasks, client: Client, { ttlMs }: Habits): vo
   });
 }
 
-/** Registers the process, and discovers the others. The list must have all that are served, and none that has ended. */
+/**
+ * Registers the process as an instance of a service, and discovers the other instances. The discovered list must
+ * eventually contain every process that can reach a majority, and no process that has ended.
+ */
 export function useRegistry(tasks: Tasks, client: Client, { service, ttlMs }: Habits): void {
   const { deployment } = tasks.stage;
   const addressOf = ({ host, startedMs }: Process) =>

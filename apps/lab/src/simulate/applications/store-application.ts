@@ -8,7 +8,7 @@ import { type Habits, keepSession, leadJob, observeLeader, takeLocks, useRegistr
 import { type Task, Tasks } from './tasks.js';
 import { Writes } from './writes.js';
 
-/** Time that `close` takes at most after the work has ended, in milliseconds: three seconds for the client, four for the node. */
+/** Maximum time for `close` after the application's work has ended: 3 s to close the client, 4 s to close the node. */
 const closingMsMax = 7000;
 
 /** Returns the application of one run. */
@@ -34,10 +34,11 @@ export function storeApplication(stage: Stage, { embed, connect }: typeof synod)
   };
 }
 
-/** Closes a store or a client. Mostly it waits for all work, and sometimes only for a second. */
+/** Closes a store or a client. Usually waits for all running work, but sometimes uses a time limit of one second. */
 async function close({ stage, process, random }: Tasks, opened: Pick<synod.Client, 'close'>): Promise<void> {
   if (random.chance(0.8)) return await opened.close();
-  // Once the limit has passed, the process no longer renews its locks.
+  // When the time limit passes, the process stops renewing its locks. `changed` records this as a fault, so that the
+  // simulator does not report the lost locks as a violation.
   setTimeout(() => stage.deployment.changed([process.host]), 1000);
   await stage.progress.call(process, 'close', { limitMs: 1000 + closingMsMax }, () =>
     opened.close({ timeoutMs: 1000 }),

@@ -1,4 +1,4 @@
-/** What all tasks of one simulated process share: pauses, random time limits, and calls that the rules check. */
+/** Helpers for the tasks of one simulated process: random pauses and time limits, and calls with checked outcomes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@synod/core';
 import type { Outcome, Process, Stage } from '@synod/simulator/internal/applications';
@@ -14,7 +14,7 @@ export interface Limits {
   readonly signal?: AbortSignal;
 }
 
-/** Default time limit of the client and of a machine's calls, in milliseconds. */
+/** Default time limit of a call to the store or to a replicated state machine, in milliseconds. */
 const defaultLimitMs = 10_000;
 
 /** The tasks of one process. */
@@ -44,12 +44,15 @@ export class Tasks {
     this.stage.deployment.world.fail(rule, `${this.id}: ${message}`);
   }
 
-  /** See `Progress.duty`. */
+  /**
+   * Registers a liveness condition: `what` must keep happening while the process can reach a majority. Call the
+   * returned function each time it happens. With `isShared`, it is enough that it happens in any process.
+   */
   duty(what: string, isShared = false): () => void {
     return this.stage.progress.duty(this.process, what, isShared);
   }
 
-  /** Runs a step again and again until the shutdown, with random pauses of a mean length. */
+  /** Repeats `step` until the shutdown, with random pauses that average `meanMs`. */
   repeat(meanMs: number, step: () => unknown): void {
     const run = async () => {
       for (await this.pause(meanMs); !this.signal.aborted; await this.pause(meanMs)) await step();
@@ -57,7 +60,7 @@ export class Tasks {
     this.#running.push(run());
   }
 
-  /** Waits for a random time with a mean length. */
+  /** Waits for a random time that averages `meanMs`. */
   pause(meanMs: number): Promise<void> {
     return sleep(this.random.integer(1, 2 * meanMs + 2));
   }
@@ -75,7 +78,7 @@ export class Tasks {
     return this.stage.progress.call(this.process, what, terms, () => run(limits));
   }
 
-  /** Waits for the shutdown, closes what the tasks use, and expects that all tasks end. */
+  /** Calls `close` when the process is told to shut down, and waits for all tasks to end. */
   async closeAtShutdown(close: () => Promise<void>): Promise<void> {
     await Promise.all([...this.#running, this.process.stopping.then(close)]);
   }

@@ -27,7 +27,7 @@ export class Writes {
     this.#checkRefusal(write);
   }
 
-  /** Records the answer to a write: where it was applied, or its error. */
+  /** Checks the answer that a write's caller got: the revision or position at which it was applied, or an error. */
   answered(write: number, { value, error }: Outcome<number>): void {
     const at = this.#applied.get(write);
     if (error?.effect === 'none') this.#refused.set(write, error.message);

@@ -70,7 +70,7 @@ const sessionBugs: readonly PlantedBug[] = [
   ),
 ];
 
-/** Runs for the bugs that need a rare combination of faults. The default runs do not find them within a minute. */
+/** Run options for the bugs that need a rare combination of faults. Default runs do not find them within a minute. */
 const focusedRuns: Readonly<Record<string, Partial<RunOptions>>> = {
   'stale-accept': {
     nodes: 5,
@@ -164,9 +164,9 @@ export const bugBank: readonly PlantedBug[] = [
       from: 'commitThrough(state, Math.min(message.commitIndex, lastNew));',
       to: 'commitThrough(state, Math.min(message.commitIndex, state.log.lastIndex));',
     },
-    // The unmodified leader hides this bug: after a rejected append, it backtracks so precisely that the first accepted
-    // append includes the first conflicting entry. This change makes the leader go back to the match index instead,
-    // which is also correct but exposes the bug.
+    // The bug shows only if a follower accepts an append that ends before its conflicting entries. The unmodified
+    // leader hides it, because after a rejection it goes back no further than the first conflicting entry. The next
+    // change makes the leader go back to the match index. That is also correct, but exposes the bug.
     {
       file: 'raft/leading.ts',
       from: 'progress.probeFrom(agreed + 1);',

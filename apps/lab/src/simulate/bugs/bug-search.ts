@@ -28,7 +28,7 @@ interface SearchGoal {
 /**
  * Searches for a bug, starting at seed 1.
  *
- * @param given - Options of the runs. Those of the bug take precedence.
+ * @param given - Options of the runs. `bug.options` overrides them.
  */
 export async function searchBug(
   bug: PlantedBug,

@@ -14,7 +14,7 @@ interface Explored {
   readonly exploration: Exploration<unknown>;
   /** The actions of the counterexample as text; empty when there is none. */
   readonly steps: readonly string[];
-  /** Number of distinct nodes and messages in all states. */
+  /** Number of distinct node states and distinct messages that the exploration has seen. */
   readonly parts: { readonly nodes: number; readonly messages: number };
   readonly cpuSeconds: number;
 }
@@ -28,7 +28,7 @@ interface Flags extends Partial<SingleDecreeBudget> {
   readonly markdown?: string;
 }
 
-/** Default budget. The exploration takes seconds. */
+/** Default limits on the cluster's size and faults. With these, the exploration takes seconds. */
 export const defaultSingleDecreeBudget: SingleDecreeBudget = {
   clients: 2,
   servers: 3,

@@ -1,8 +1,8 @@
 /**
  * Model of a single-decree Paxos cluster for the explorer, using the production implementation of the nodes. The basic
- * setting is that of stateright's Paxos example (examples/paxos.rs), which has a published state count. Each client
- * sends one put and then one get to the servers. The network reorders messages but does not duplicate them. Optional
- * additions: lost and duplicate messages, crashes, slow saves, and higher ballots.
+ * setup follows examples/paxos.rs of the model checker stateright, which has a published state count. Each client
+ * sends one put and then one get to the servers. The network reorders messages but does not duplicate them. Options
+ * add lost and duplicate messages, crashes, slow saves, and retries with higher ballots.
  */
 
 import { createMembership } from '@synod/core';
@@ -89,7 +89,10 @@ export interface SingleDecreeBudget {
   readonly prunes: boolean;
 }
 
-/** State of the cluster: the ids of its server states, client history, remaining budget, and messages in flight. */
+/**
+ * State of the cluster as a flat list of numbers. In order: the id of each server's state, the id of the clients'
+ * state, the number of crashes, duplicates, losses and retries still allowed, and the id of each message in flight.
+ */
 export type SingleDecreeState = readonly number[];
 
 /** A transition between states. */
@@ -106,7 +109,7 @@ class Numbered<Value> {
   readonly #numbers = new Map<string, number>();
   readonly #values: Value[] = [];
 
-  /** @param identity - What tells the value from the others, as plain data. */
+  /** Returns the number of a value. Values whose `identity` has the same JSON get the same number. */
   number(value: Value, identity: unknown = value): number {
     return cached(this.#numbers, JSON.stringify(identity), () => this.#values.push(value) - 1);
   }
@@ -136,7 +139,7 @@ export class SingleDecreeModel implements Model<SingleDecreeState, SingleDecreeA
   readonly #servers = new Numbered<SingleDecreeServer>();
   readonly #clients = new Numbered<SingleDecreeClients>();
   readonly #envelopes = new Numbered<Envelope>();
-  /** By server state and input. The number of an envelope stands for its delivery. */
+  /** Cached outcomes, by server state and then by input. For a delivery, the input is the number of the envelope. */
   readonly #outcomes = new Map<number, Map<string | number, KnownOutcome>>();
   readonly #violations = new Map<string, SingleDecreeRule | undefined>();
   readonly #linearizable = new Map<SingleDecreeClients, boolean>();
@@ -312,8 +315,8 @@ export class SingleDecreeModel implements Model<SingleDecreeState, SingleDecreeA
   }
 
   /**
-   * Replaces the states and messages of an outcome by their ids. A server responds to its client when it learns that
-   * the client's value was chosen.
+   * Replaces the states and messages of an outcome by their ids. Also adds the response `putDone` if the server has
+   * learned that the value of its waiting client was chosen.
    */
   #known({ server, sent }: ServerOutcome): KnownOutcome {
     const numbers = sent.map((message) => {
@@ -385,7 +388,7 @@ export class SingleDecreeModel implements Model<SingleDecreeState, SingleDecreeA
   }
 }
 
-/** Omits the sequence numbers of saves, because they only increase and would make equal states differ. */
+/** Identifies a save by its content. Omits the sequence number, which would make equivalent states look different. */
 function saveKey({ record }: SingleDecreeServer['saves'][number]): string {
   return record.join();
 }
@@ -410,7 +413,7 @@ export interface SingleDecreeClient {
   readonly phase: 'putting' | 'getting' | 'done';
   /** For each other client: the number of its operations that had completed when this client's get began. */
   readonly before: readonly number[];
-  /** Result of the get: the client whose value it returned. */
+  /** Result of the get. Each client puts its own index, so this is the index of the client that wrote the value. */
   readonly got: number | undefined;
 }
 

@@ -1,8 +1,8 @@
 /**
- * The servers of an explored single-decree Paxos cluster, and their invariants. A server is the shipped node, its disk,
- * and its past votes and promises. The result of an input depends only on the server that receives it. Some invariants
- * come from Lamport's Voting specification (tlaplus/Examples, specifications/Paxos/Voting.tla) and apply to all votes
- * that were ever durable. The others concern a single server.
+ * The servers in the model of a single-decree Paxos cluster, and their invariants. A server consists of the production
+ * node, its disk, and its past votes and promises. The result of an input depends only on the server that receives it.
+ * Some invariants come from Lamport's Voting specification (tlaplus/Examples, specifications/Paxos/Voting.tla) and
+ * apply to all votes that were ever durable. The other invariants concern a single server.
  */
 import type { Membership } from '@synod/core';
 import {
@@ -18,7 +18,7 @@ import {
 /** Creates a node, with or without a planted bug. */
 export type MakeNode = (options: SingleDecreeOptions) => SingleDecreePaxos;
 
-/** A past vote: its ballot, and the client whose value was voted for. */
+/** A past vote. Each client proposes its own index, so `value` is the index of a client. */
 export interface PastVote {
   readonly ballot: number;
   readonly value: number;
@@ -42,7 +42,7 @@ export interface SingleDecreeServer {
   readonly saves: readonly SingleDecreeSave[];
   /** The client that is waiting for this server to answer its put. Cleared by a restart. */
   readonly client: number | undefined;
-  /** The client whose value is known to be chosen. */
+  /** The chosen value (a client's index), once this server has learned it. */
   readonly learned: number | undefined;
   /** All votes that were ever durable on this server. */
   readonly votes: readonly PastVote[];
@@ -269,7 +269,7 @@ function isSafe(servers: readonly SingleDecreeServer[], { ballot, value }: PastV
   );
 }
 
-/** Counts by itself, so that the invariants do not depend on the quorums that the explored nodes use. */
+/** Whether `has` holds for a majority. Avoids the nodes' own quorum code, so that a bug there cannot hide itself. */
 function isMajority(
   servers: readonly SingleDecreeServer[],
   has: (server: SingleDecreeServer) => boolean,

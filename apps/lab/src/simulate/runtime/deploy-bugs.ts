@@ -1,4 +1,7 @@
-/** Planted bugs in the three rules by which the voters follow `peers`. The simulation of deploys must find every one. */
+/**
+ * Planted bugs in the code that founds a cluster and changes its voters according to the `peers` option. The simulation
+ * of deploys must find every one.
+ */
 import { inNode, type PlantedBug } from '../bugs/planted-bug.js';
 
 /** All planted bugs. */

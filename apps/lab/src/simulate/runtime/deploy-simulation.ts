@@ -1,4 +1,4 @@
-/** The simulation of deploys: real nodes with their defaults and the key-value store, whose lists of peers change. */
+/** Simulates deploys that change the `peers` option of real nodes, which run the key-value store with defaults. */
 import {
   type DeployScript,
   deployFaultKinds,
@@ -54,7 +54,7 @@ export function deploySimulation({ engine, nodes, faults: names }: RunOptions): 
   };
 }
 
-/** Returns the scripts that lack one round or one kind of fault. */
+/** Returns the candidates for shrinking: copies of the script, each without one deploy round or one kind of fault. */
 function smallerScripts(script: DeployScript): readonly DeployScript[] {
   const { rounds, faults } = script;
   return [

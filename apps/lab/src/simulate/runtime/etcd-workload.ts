@@ -1,4 +1,7 @@
-/** etcd's services on every node, clients that use keys and leases at any node, and the rules for what they observe. */
+/**
+ * A simulated workload in which every node runs etcd's services, and clients use keys and leases at random nodes.
+ * Checks that the operations on keys are linearizable, and that no lease expires early.
+ */
 import { decodeUtf8, encodeUtf8, isSynodError } from '@synod/core';
 import { decode } from '@synod/etcd-client/internal/wire';
 import {
@@ -64,7 +67,7 @@ export class EtcdWorkload extends StoreWorkload {
     return [...machine.leaseIds()];
   }
 
-  /** Also observes the expiry of leases in the store. */
+  /** Creates the store, and subscribes to it to record when leases expire. */
   override createMachine(): KvStateMachine {
     const store = super.createMachine();
     store.subscribe({
@@ -78,7 +81,7 @@ export class EtcdWorkload extends StoreWorkload {
   async operate(client: Client): Promise<void> {
     this.#nowMs = client.nowMs;
     await (client.number < 2 ? this.#holdLease(client) : this.#useKey(client));
-    // Few concurrent writes with unknown outcomes keep the history check short.
+    // The pause limits the number of concurrent writes with unknown outcomes, which make the history check slow.
     await client.pause(client.random.integer(0, 300));
   }
 
@@ -86,7 +89,8 @@ export class EtcdWorkload extends StoreWorkload {
     const { random, nowMs } = client;
     const key = pick(random, keys);
     const value = `${++this.#written}`;
-    // Commands are also submitted directly, because etcd's write path would hide a wrong `effect` of the node.
+    // Each error of a node has an `effect`, which says whether the write may have been applied. etcd's services would
+    // hide a wrong `effect`, so the type `submit` bypasses them and sends a put directly to the node.
     const type = pick(random, ['get', 'get', 'put', 'put', client.phase === 'healthy' ? 'put' : 'submit']);
     const input = type === 'get' ? ({ type, key } as const) : ({ type: 'put', key, value } as const);
     const entry = this.history.invoke(client.number, input, nowMs());
@@ -147,7 +151,10 @@ export class EtcdWorkload extends StoreWorkload {
       );
   }
 
-  /** Calls a random member. Returns the answer, or the effect of the failed call. */
+  /**
+   * Calls a random member and returns its answer. If the call fails, returns `'none'` if it had no effect, and
+   * `'unknown'` if it may have had one.
+   */
   async #call<Value>(
     { random, nodes, phase, call }: Client,
     run: (services: EtcdServices, call: Call, node: InternalNode<KvResult>) => Promise<Value>,
@@ -170,7 +177,7 @@ export class EtcdWorkload extends StoreWorkload {
       return value;
     } catch (error) {
       if (isSynodError(error)) return error.effect;
-      // Recognized by its text, because a server with a planted bug has its own copy of RpcError.
+      // Checks the message instead of using `instanceof`: a server with a planted bug has its own copy of RpcError.
       if (!(error instanceof Error) || !error.message.startsWith('etcdserver: ')) throw error;
       return error.message === etcdError('timeout').message ? 'unknown' : 'none';
     }

@@ -1,9 +1,9 @@
-/** Injects exceptions into the event listener of the write-ahead log, which must not affect the log. */
+/** Injects exceptions into the event listener of the write-ahead log, to check that they do not affect the log. */
 import { openWal } from '@synod/storage-wal';
 
 const failure = new Error('an injected listener failure');
 
-// Each simulated log warns about its listener. Node's printer of warnings gets all others.
+// The injected exception makes every simulated log emit a process warning. Hide these warnings, and print all others.
 for (const print of process.listeners('warning')) {
   process.off('warning', print);
   process.on('warning', (warning) => {
@@ -12,14 +12,15 @@ for (const print of process.listeners('warning')) {
   });
 }
 
-/** Returns a function that opens a log whose listener throws at its events. */
+/** Wraps `open`, so that the log's event listener throws on every event except `failed`. */
 export function withFailingListener(open: typeof openWal = openWal): typeof openWal {
   return (options) =>
     open({
       ...options,
       onEvent: (event) => {
         options.onEvent?.(event);
-        // A log that fails because of its listener must still report that, so that the run ends with a finding.
+        // Do not throw on `failed`. If the exceptions do break the log, the log must still be able to report its
+        // failure, so that the simulator detects the bug.
         if (event.type !== 'failed') throw failure;
       },
     });

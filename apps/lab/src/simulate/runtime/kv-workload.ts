@@ -22,7 +22,7 @@ export class KvWorkload extends StoreWorkload {
   protected readonly stepsMax = 1_000_000;
   /** The node to which each client sends its next request. */
   readonly #targets = new Map<number, NodeId | undefined>();
-  /** Each revision that was the highest so far when it was acknowledged, with the time. In ascending order. */
+  /** Each increase of the highest acknowledged revision, with the time of the acknowledgement. Oldest first. */
   readonly #acknowledged: { readonly atMs: number; readonly revision: number }[] = [];
   #written = 0;
   #staleRead: string | undefined;
@@ -91,7 +91,7 @@ export class KvWorkload extends StoreWorkload {
           answer: await node.readBounded(query, { stalenessMsMax, timeoutMs: 500 }),
         };
       });
-      // The margin is necessary because the clocks of nodes can be up to 10 % slow.
+      // The factor 1.15 is a margin, because the clocks of nodes can be up to 10 % slow.
       const least = this.#acknowledgedBefore(calledMs - answer.stalenessMs * 1.15 - 1);
       if (answer.value < least)
         this.#staleRead ??=
@@ -118,7 +118,7 @@ export class KvWorkload extends StoreWorkload {
         return this.#answer(client, call, changeOutput(change, result));
       } catch (error) {
         const { effect, code } = await this.#failed(client, error);
-        // A retry could be applied in addition to this attempt.
+        // Do not retry after an unknown outcome, because both attempts could be applied.
         if (effect === 'unknown') return this.history.info(call);
         if (hasShortTimeout || code === 'TOO_LARGE') break;
       }

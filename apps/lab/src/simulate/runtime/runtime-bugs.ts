@@ -95,7 +95,7 @@ const bugs: readonly PlantedBug[] = [
       from: "this.#emitEnd(incoming.peer, cause.message);\n    this.#sendReceipt(incoming.peer, incoming.transfer, 0, 'refused');",
       to: 'this.#emitEnd(incoming.peer, cause.message);',
     },
-    // With its limit of retries, the sender would only be delayed.
+    // The next two changes keep the sender from giving up the transfer. Without them, the bug would only cause a delay.
     { file: 'node/snapshots/snapshot-sender.ts', from: 'transfer.retries > retriesMax', to: 'false' },
     {
       file: 'node/snapshots/snapshot-sender.ts',
@@ -250,7 +250,10 @@ const bugs: readonly PlantedBug[] = [
 
 const wrongStarts = [...misconfigurationKinds, 'kill', 'restart', 'isolate'];
 
-/** All planted bugs. A run draws each listed fault by chance, so a kind that is listed several times is rarely left out. */
+/**
+ * All planted bugs, some with the kinds of faults that reveal them. A run uses a random subset of a list's entries, so
+ * repeating a kind makes it more likely to be used.
+ */
 export const runtimeBugs = withFaults(bugs, 5, {
   'held-write-overtaken': ['fullDisk', 'fullDisks', 'slowDisk'],
   'other-epoch-believed': ['otherEpoch'],

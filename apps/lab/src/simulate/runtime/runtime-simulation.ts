@@ -58,7 +58,7 @@ export function runtimeSimulation(options: RunOptions): Simulation {
 }
 
 /**
- * Returns what the options simulate.
+ * Returns the system under test for the options: its engine, storage, workload and transport.
  *
  * @param parts - Components that replace the shipped ones.
  */

@@ -1,8 +1,7 @@
 /**
  * Runs the real WebSocket transport in the simulation: its handshake, batches, priority queues, heartbeats and
- * reconnection. Only the sockets are simulated. Each packet travels as a payload of the simulated network, after the
- * socket's number. Lost packets are not sent again: a socket is reset
- * when it detects a missing packet.
+ * reconnection. Only the sockets are simulated. Each packet is prefixed with its socket's number and sent over the
+ * simulated network. Lost packets are not sent again: a socket is reset when it detects a missing packet.
  */
 import { ByteReader, ByteWriter, type Defer, type NodeId } from '@synod/core';
 import type { RuntimeTransport, TransportEnvironment } from '@synod/simulator';

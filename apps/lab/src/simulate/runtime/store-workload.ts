@@ -1,4 +1,4 @@
-/** What the workloads on the key-value store share: the store, and the history of the clients with its check. */
+/** Base class of the key-value workloads. Creates the store, and checks the clients' history for linearizability. */
 import { type KvResult, KvStateMachine } from '@synod/etcd-server/internal';
 import { checkHistory, History, revisionKeyValue } from '@synod/linearizability';
 import { historyTooLong, type RuntimeClient } from '@synod/simulator';
@@ -9,15 +9,15 @@ export type Client = RuntimeClient<KvStateMachine, KvResult>;
 /** The keys that the clients use. */
 export const keys = ['a', 'b', 'c'];
 /**
- * Maximum size of the store's history in bytes. It is small for two reasons: the store should compact often, and a
- * snapshot must arrive within the time allowed for recovery even with the smallest chunks and the slowest network.
+ * Maximum bytes of old key versions that the store keeps. The low limit makes the store compact often. It also keeps
+ * snapshots small enough to arrive within the recovery time limit, even with the smallest chunks and slowest network.
  */
 const historyLimit = 1000;
 const model = revisionKeyValue();
 
-/** A `RuntimeWorkload` without the operations of its clients. */
+/** Implements the simulator's `RuntimeWorkload`, except for the client operations, which subclasses add. */
 export abstract class StoreWorkload {
-  /** Limit of the history check. With steps instead of seconds, the verdict is independent of the machine's speed. */
+  /** Step limit of the linearizability check. A time limit would make the verdict depend on the computer's speed. */
   protected abstract readonly stepsMax: number;
   protected readonly history = History.for(model);
   protected answers = 0;
@@ -36,7 +36,10 @@ export abstract class StoreWorkload {
     return store;
   }
 
-  /** Checks linearizability. Every write raises the revision, so one that is applied twice, or after it failed, shows. */
+  /**
+   * Checks linearizability. Each change to a key raises the revision, so the check can also detect a write that was
+   * applied twice, or was applied although it was reported as failed.
+   */
   checkHistory(): string | undefined {
     const { verdict, failure } = checkHistory(model, this.history.operations(), { stepsMax: this.stepsMax });
     if (verdict === 'unknown') return historyTooLong;

@@ -17,7 +17,10 @@ export interface Lease {
 export interface LeaseCheckpoint {
   /** Id of the lease. */
   readonly id: bigint;
-  /** Its {@link KvStateMachine.leaseIndex}, so that a delayed checkpoint does not affect a new lease with the same id. */
+  /**
+   * The log index at which the lease was granted ({@link KvStateMachine.leaseIndex}). It keeps a delayed checkpoint
+   * from affecting a new lease with the same id.
+   */
   readonly index: number;
   /** An integer of 0 or more. The store only records it. */
   readonly usedMs: number;
@@ -45,11 +48,15 @@ export type ControlCommand =
    */
   | { readonly type: 'compact'; readonly revision: number }
   /**
-   * If there is any history, adds a revision without changes and compacts at it. `compact` keeps the keys that the last
-   * revision has deleted, and a full store accepts no write that would add a later one.
+   * Discards all history, if there is any, by adding an empty revision and compacting at it. The empty revision is
+   * needed because `compact` frees deleted keys only at a revision after their deletion. While the store is full, a
+   * client cannot create that revision with a put.
    */
   | { readonly type: 'discardHistory' }
-  /** Does {@link KvStateMachine.beginEpoch} if the store {@link KvStateMachine.awaitsEpoch}, and nothing otherwise. */
+  /**
+   * Calls {@link KvStateMachine.beginEpoch}, which raises the revision so that a recovered store does not reuse lost
+   * revisions. Does nothing unless {@link KvStateMachine.awaitsEpoch} is true.
+   */
   | { readonly type: 'beginEpoch'; readonly revision: number }
   /**
    * Limits the history. While superseded versions and tombstones exceed the limit, the store compacts the older half of

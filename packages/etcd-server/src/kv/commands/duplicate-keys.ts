@@ -11,7 +11,7 @@ import type { Operation, Transaction } from './transaction.js';
 /** A put or a deletion. */
 interface Write extends KeyInterval {
   readonly isPut: boolean;
-  /** The operation of the list being checked that is, or contains, this write. */
+  /** The item of the list being checked that makes this write: the write itself, or a transaction containing it. */
   owner: Operation<Uint8Array>;
 }
 
@@ -46,14 +46,14 @@ function* writesOf({ success = [], failure = [] }: Transaction<Uint8Array>): Ste
   return all;
 }
 
-// A deletion comes before a put of its first key.
+// Sorts by first key. If a deletion and a put start at the same key, the deletion comes first.
 function byKey(left: Write, right: Write): number {
   if (left.first === right.first) return Number(left.isPut) - Number(right.isPut);
   return left.first < right.first ? -1 : 1;
 }
 
-// Returns whether a put overlaps a write of another owner. Among the writes so far, `furthest` ends last, and `second`
-// ends last among those of other owners.
+// Returns whether a put overlaps a write with a different `owner`. Of the writes visited so far, `furthest` is the one
+// whose key range ends last. `second` is the one that ends last among those whose owner is not `furthest.owner`.
 function hasConflict(sorted: readonly Write[]): boolean {
   let furthest: Write | undefined;
   let second: Write | undefined;

@@ -44,12 +44,12 @@ export interface RangeResponse {
 /** Result of one operation in a transaction. */
 export type OperationResponse = PutResponse | DeleteRangeResponse | RangeResponse | TransactionResult;
 
-/** Result of a transaction, which may be nested in another, or of a command for a put or a deletion. */
+/** Result of a top-level or nested transaction. A single put or deletion is executed as a transaction too. */
 export interface TransactionResult {
   readonly type: 'transaction';
   /** Whether all compares were true. `true` when there are none. */
   readonly succeeded: boolean;
-  /** Revision of the store after its last operation: one higher than before the command if any key has changed. */
+  /** Revision of the store after this transaction. A command that changes any keys raises the revision by 1. */
   readonly revision: number;
   /** Results of the executed operations, in their order. */
   readonly responses: readonly OperationResponse[];

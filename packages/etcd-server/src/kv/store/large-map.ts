@@ -1,31 +1,35 @@
 /**
- * Maps whose keys a client chooses, or that have millions of entries.
+ * Helpers for maps that have client-chosen keys or millions of entries.
  *
  * V8 hashes numbers, bigints and strings that are array indexes without a seed, so a client can compute keys that
- * collide and make every lookup linear. It hashes other strings with a seed that is random for each process, except
- * that the hash of a string of more than 16,383 characters is its length. Limit the length or the number of those.
+ * collide and make every lookup linear. Other strings are hashed with a random per-process seed. However, a string of
+ * more than 16,383 characters is hashed by its length alone, so callers must limit either the length of keys or the
+ * number of such long keys.
  */
 import { listOf } from '../long-lists.js';
 
 /** A key that V8 hashes with its seed. */
 export type SeededKey = string & { readonly isSeeded: true };
 
-/** Converts a key that a client chooses to one for a `Map`. Different keys of the same type stay different. */
+/** Converts a client-chosen key to a string that is not an array index. Distinct keys of one type stay distinct. */
 export function seededKey(key: bigint | string): SeededKey {
   const text = typeof key === 'string' ? key : key.toString(32);
   return (/^(?:#|\d{1,10}$)/.test(text) ? `#${text}` : text) as SeededKey;
 }
 
 /**
- * A map by id that consists of smaller ones, because a `Map` copies all entries when it grows, which takes 100 ms for
- * half a million. Keeps the order of insertion, and may be changed during iteration.
+ * A map from ids to values that is split into several `Map`s, its parts. A single `Map` copies all entries when it
+ * grows, which takes 100 ms for half a million. Keeps the order of insertion, and may be changed during iteration.
  */
 export class LargeMap<Value extends object | number> {
   readonly #partSizeMax: number;
-  /** The part that takes new keys. No other part is empty. */
+  /** The part to which new keys are added. Only this part can be empty. */
   #last = new Map<SeededKey, Value>();
   readonly #parts = new Set([this.#last]);
-  /** For each part that has not changed since a call of {@link values}, a function that copies it once. */
+  /**
+   * Copy-on-write snapshots for {@link values}. Each function copies the values of its part when it is first called.
+   * Before a part changes, its function is called, which preserves the old values, and is removed from this map.
+   */
   readonly #copies = new Map<Map<SeededKey, Value>, () => readonly Value[]>();
 
   constructor(partSizeMax = 2 ** 17) {
@@ -73,7 +77,7 @@ export class LargeMap<Value extends object | number> {
     for (const part of this.#parts) yield* part.values();
   }
 
-  /** Returns the current values, in a short step: a part is copied only when it is first read or changed. */
+  /** Returns a snapshot of the values. This is fast, because a part is copied only when it is first read or changed. */
   values(): readonly Value[] {
     let end = 0;
     const parts = Array.from(this.#parts, (part) => {

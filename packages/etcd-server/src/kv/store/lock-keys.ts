@@ -1,4 +1,7 @@
-/** Finds the holders and waiters of a lock by their leases, so that data under the lock's name costs nothing. */
+/**
+ * Finds the holders and waiters of a lock. Each has a lock key: the lock's prefix followed by the hexadecimal id of the
+ * key's own lease. Looking up one key per lease avoids scanning unrelated data under the same prefix.
+ */
 import type { Steps } from '@synod/core';
 import { isStepFull } from '@synod/node/internal/tasks';
 import type { TransactionResult } from '../commands/result.js';
@@ -9,14 +12,19 @@ import { sortInSteps } from '../long-lists.js';
 import type { KeyValueStore } from './key-value-store.js';
 import { matchesFilter, withoutValue } from './range-query.js';
 
-/** A scan of the range is fast enough with fewer keys, and faster with more leases for each key. */
+/**
+ * Lookup by lease is worthwhile only if the range has at least `keysMin` keys, and the store has at most
+ * `leasesPerKeyMax` leases per key in the range. In other cases the range is scanned.
+ */
 const worthwhile = { keysMin: 256, leasesPerKeyMax: 4 };
 
 /**
- * Runs a query. If it lists the keys of one large range, newest first, the result has only the keys that consist of the start of
- * the range and the id of their own lease. The log must be pinned.
+ * Runs a query for the keys of a lock. The lookup by lease is used if the query lists one large range with `keysOnly`,
+ * newest first. The result then contains only lock keys. Any other query runs normally.
  *
- * @param run - Runs a query on the state that the store has at its first step.
+ * Run this inside `keys.log.pinned`, so that a compaction cannot remove the revision that it reads.
+ *
+ * @param run - Runs a query normally, on the state that the store has when the returned generator starts.
  */
 export function* queryLockKeys(
   { keys, leases }: KeyValueStore,
@@ -31,7 +39,7 @@ export function* queryLockKeys(
   const isNewestFirst = range.sort?.target === 'createRevision' && range.sort.order === 'descending';
   if (!isNewestFirst || keys.existing.count({ first, end }) < keysMin) return yield* run(query);
 
-  // Taken in the step that starts the query, so it has the lease of every key at that revision.
+  // No command can be applied between this line and the start of the query, so both see the same revision.
   const granted = leases.granted.values();
   const result = yield* run({ ...query, success: [{ ...range, countOnly: true }] });
   const [counted] = result.responses;

@@ -2,8 +2,8 @@
  * Snapshot format, version 4: an eight-byte format name, a one-byte format version, then records. Each record is
  * preceded by its length (32 bits, not counting the length field itself) and begins with its kind. The records come in
  * this order: the header; the commands that set up leases, metadata and alarms; the key versions (ordered by revision);
- * and an end record with the digest of the state. The digest covers the hash of each key version, which the store has
- * kept, so writing a snapshot does not read the values.
+ * and an end record with the digest of the state. The digest is computed from the hashes that the store already keeps
+ * for all key versions, so the values need not be hashed again.
  *
  * The numeric codes in this file are stored on disk: add new ones, but never change existing ones.
  */
@@ -44,7 +44,7 @@ const snapshotFormat = 4;
 /** First byte of every record. */
 const recordKinds = { header: 1, end: 4, setup: 5, version: versionRecordKind } as const;
 
-/** Shorter parts of a snapshot are joined, and longer ones are split. */
+/** Pieces of a snapshot below `chunkBytesMin` are joined into one chunk. Pieces above `chunkBytesMax` are split. */
 const chunkBytesMin = 16 * 1024;
 const chunkBytesMax = 64 * 1024;
 
@@ -63,7 +63,7 @@ export function* digestOf(state: State): Steps<Fingerprint> {
   return digest.digest();
 }
 
-/** Encodes a state as a snapshot, in chunks of at most 64 KiB. Large runs of versions are not copied. */
+/** Encodes a state as a snapshot, in chunks of at most 64 KiB. Large blocks of key versions are not copied. */
 export function* snapshotOf(state: State): Generator<Bytes> {
   const writer = new ByteWriter();
   const digest = new StateDigest();
@@ -127,10 +127,10 @@ const recordBytesMax = kvLimits.requestBytesMax + 2 * kvLimits.keyBytesMax;
 
 /** Decodes a snapshot incrementally, from chunks of any size, into a new state. The input is not trusted. */
 export class SnapshotReader {
-  /** Grows with the bytes received, not with a length field, which may be wrong. */
+  /** Bytes received but not yet decoded. Not preallocated from a record's length field, which may be corrupt. */
   readonly #unread = new ByteWriter();
   readonly #decoder: Decoder<KeyValueStore>;
-  /** What the decoder waits for or has returned. `undefined` once it has thrown. */
+  /** The number of bytes that the decoder needs next, or the finished store. `undefined` after a decoding error. */
   #step: IteratorResult<number, KeyValueStore> | undefined;
 
   /** The store must be empty. */

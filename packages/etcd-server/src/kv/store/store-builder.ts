@@ -23,7 +23,7 @@ export interface KvContents {
   readonly metadata?: Iterable<readonly [name: string, value: string]>;
   /** The active alarms. Default: none. */
   readonly alarms?: Iterable<Alarm>;
-  /** See the command `setHistoryLimit`. Default 16 MiB. */
+  /** Maximum size of the history in bytes. Above it, the store compacts its oldest revisions. Default 16 MiB. */
   readonly historyLimit?: number;
 }
 
@@ -63,7 +63,7 @@ export class StoreBuilder {
     this.#store = store;
   }
 
-  /** Applies one of the {@link setupRecords}, before the first version. */
+  /** Applies one of the {@link setupRecords}. Must be called before the first `add`. */
   setUp(record: Uint8Array): void {
     const reader = new ByteReader(record);
     const index = reader.varint();
@@ -98,7 +98,7 @@ export class StoreBuilder {
     else if (before !== undefined) this.#keysWithUnknownLease.delete(key);
   }
 
-  /** Sets the revisions, after the last version. */
+  /** Sets the current revision and the compact revision. Must be called after the last `add`. */
   finish(revision: number, compactRevision: number): void {
     const least = Math.max(this.#lastRevision, compactRevision);
     if (revision < least)

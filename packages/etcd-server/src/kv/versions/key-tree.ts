@@ -161,7 +161,8 @@ function rank(root: Node, key: KeyText): number {
   return before + node.search(key);
 }
 
-// Only the outermost children get the bounds, because comparing keys is slow when they are not in the CPU's cache.
+// Passes `first` only to the first visited child and `end` only to the last; the children between are entirely in
+// range. This saves key comparisons, which are slow when the keys are not in the CPU's cache.
 function visitFrom(node: Node, first: KeyText, end: KeyText | undefined, visitor: Visitor): boolean {
   const from = first === '' ? 0 : node.search(first);
   if (node instanceof Leaf) {

@@ -1,9 +1,12 @@
-/** Checks that what a message claims about its sender is durable. */
+/**
+ * Checks that a node has made its state durable before it reports that state in a message. A claim is what a message
+ * says about its sender, such as "I voted for n2 in term 3".
+ */
 import type { EngineMessage, LogIndex, NodeId, Term } from '@synod/core';
 import type { CheckedEngine, Claim, DurableVote } from '../subject.js';
 import { check } from './violation.js';
 
-/** Returns the term and vote in a hard state; `undefined` when the engine's hard state cannot be decoded. */
+/** Decodes the term and vote that an engine has saved (`hardState`); `undefined` if it has no `readHardState`. */
 export function durableVote(
   engine: CheckedEngine<EngineMessage>,
   hardState: Uint8Array | undefined,
@@ -12,7 +15,7 @@ export function durableVote(
   return hardState === undefined ? { term: 0, votedFor: undefined } : engine.readHardState(hardState);
 }
 
-/** Checks that a node restarts in at least the term on its disk. */
+/** Checks that the term of a restarted node is not lower than the term on its disk. */
 export function checkRestartTerm(id: NodeId, term: Term, durable: DurableVote | undefined): void {
   check(
     term >= (durable?.term ?? 0),
@@ -24,8 +27,8 @@ export function checkRestartTerm(id: NodeId, term: Term, durable: DurableVote | 
 /**
  * Checks a claim against the sender's disk and earlier votes.
  *
- * @param holds - Whether the sender's disk has the log through an index.
- * @param votes - The sender's votes by term. A new vote is added.
+ * @param holds - Returns whether the sender's disk has the log up to the given index.
+ * @param votes - The sender's votes by term. If the claim is a vote or a candidacy, this function records it there.
  */
 export function checkClaim(
   id: NodeId,

@@ -46,7 +46,7 @@ export class MembershipLedger {
     return this.#committed.map(({ membership }) => membership);
   }
 
-  /** Returns the membership in effect after a committed index; after index 0, the initial one. */
+  /** Returns the membership in effect after the committed entry at `index`, or the initial membership for index 0. */
   at(index: LogIndex): Membership {
     return (this.#committed.filter((each) => each.index <= index).at(-1) ?? this.#committed[0]).membership;
   }
@@ -65,7 +65,10 @@ export class MembershipLedger {
     if (membership.outgoingVoters.length === 0) this.#countChanges(membership, entry.term);
   }
 
-  /** Counts promoted and returning nodes at the end of a membership change. */
+  /**
+   * Counts two cases for the coverage report: a learner is promoted, or a node is removed and added back within one
+   * term.
+   */
   #countChanges(after: Membership, term: Term): void {
     const settled = this.#settled;
     this.#settled = after;
@@ -126,7 +129,7 @@ export class LogMemberships {
     }
   }
 
-  /** Discards the log up to an index. If a snapshot has already set a later start, nothing changes. */
+  /** Moves the start of the log forward to `base`. Does nothing if the log already starts there or later. */
   discard(base: Governing): void {
     if (base.index <= this.#base.index) return;
     if (this.latest.index <= base.index && !isSame(this.latest.membership, base.membership)) this.changes++;
@@ -136,8 +139,9 @@ export class LogMemberships {
 }
 
 /**
- * Checks that a membership may follow another one in a log. A change of voters must go through a joint membership, and
- * the next membership must consist of the new members. The ordinal of a member never changes.
+ * Checks that the membership `after` may follow `before` in a log. To change the voters, a log must first have a joint
+ * membership (old and new voters), and then the new members alone. A member's `ordinal`, its number in the group, must
+ * not change.
  */
 export function checkMembershipStep(
   id: NodeId,
@@ -165,10 +169,10 @@ function keepsOrdinals(before: Membership, after: Membership): boolean {
   );
 }
 
-/** Whether the nodes for which `holds` returns true can decide under a membership. */
+/** Whether the nodes for which `holds` returns true form a quorum of `membership`. */
 export type QuorumTest = (membership: Membership, holds: (id: NodeId) => boolean) => boolean;
 
-/** Whether the nodes for which `holds` returns true contain every majority that a membership requires. */
+/** Whether the nodes for which `holds` returns true are a majority of the voters (of both sets, if joint). */
 export function isQuorum(membership: Membership, holds: (id: NodeId) => boolean): boolean {
   return new MajorityQuorum(membership).voteResult(holds) === 'won';
 }

@@ -19,8 +19,8 @@ export class ReportedState {
   #membership: Membership | undefined;
   #membershipIndex: LogIndex = 0;
   /**
-   * Whether the node has reported a new membership since the last comparison with its log. The next field holds the
-   * log's membership change count at that comparison.
+   * These two fields let `endTurn` skip its check if nothing has changed. The first is set when the node reports a new
+   * membership. The second counts the membership changes in the node's log, as of the last check.
    */
   #hasNewMembership = false;
   #changesInLog = 0;
@@ -78,7 +78,7 @@ export class ReportedState {
     }
   }
 
-  /** Called after all events of an input. The reported members must be equal to those in the log. */
+  /** Checks that the reported membership matches the node's log. Call it after all events of an engine input. */
   endTurn(): void {
     const changes = this.#ledger.membershipChanges(this.#id);
     if (this.#membership === undefined || (!this.#hasNewMembership && changes === this.#changesInLog)) return;
@@ -100,7 +100,7 @@ export class ReportedState {
   }
 }
 
-/** The situations that every event of a type indicates. */
+/** Names of the coverage counters ("situations") for events that are counted by their type alone. */
 const situations: Partial<Record<EngineEvent['type'], string>> = {
   appendRefused: 'append refused',
   logTruncated: 'log truncated',
@@ -114,7 +114,7 @@ const situations: Partial<Record<EngineEvent['type'], string>> = {
   messageIgnored: 'message ignored',
 };
 
-/** Returns the situation that an event indicates, if any. */
+/** Returns the name of the coverage counter for an event, if it has one. */
 function situationOf(event: EngineEvent): string | undefined {
   switch (event.type) {
     case 'roleChanged':

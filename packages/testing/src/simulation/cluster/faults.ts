@@ -6,7 +6,7 @@ import { Operator } from './operator.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
 import type { SimulatedNode } from './simulated-node.js';
 
-/** A triggered fault that is active. */
+/** A fault that is waiting for its trigger: an engine event, such as an election. */
 interface ArmedFault {
   readonly fault: TriggeredFault;
   /** Number of times that its trigger occurred. */
@@ -50,7 +50,7 @@ export class Faults {
       const { when, each, times, afterUs, fault } = armed.fault;
       if (when !== trigger || ++armed.triggered % each !== 0) continue;
       if (++armed.injected >= times) this.#armed.delete(armed);
-      // Deferred to a separate event, because a node must not change while it executes its effects.
+      // Inject the fault in a separate event, because the node is still processing its engine's output.
       this.#cluster.queue.after(afterUs, () => {
         if (this.#injectAndCount(withTarget(fault, node))) this.injected.reach('triggered');
       });
@@ -69,7 +69,10 @@ export class Faults {
     return true;
   }
 
-  /** Ends all faults permanently. Stopped nodes remain stopped, and those that have lost a write stop. */
+  /**
+   * Ends all faults permanently. Stopped nodes are not restarted here. A node that has lost writes to a full disk can
+   * recover only through a restart, so it is stopped now.
+   */
   end(): void {
     this.#isOver = true;
     this.#operator.end();
@@ -124,8 +127,8 @@ export class Faults {
     if ('downUs' in fault) node.downUs = fault.downUs;
     switch (fault.type) {
       case 'crash':
-        // A crash during a sync is the interesting case, because the node must not have acknowledged the pending writes
-        // yet.
+        // With `whileSaving`, postpone the crash to the next sync if no write is pending. A crash during a sync tests
+        // that the node does not acknowledge writes before they are durable.
         if (fault.whileSaving && node.store.saving === 0) node.store.nextSync = 'crashes';
         else node.stop('crashed');
         return true;
@@ -176,8 +179,8 @@ export class Faults {
   }
 
   /**
-   * Moves the clock of a node forward. If clock drift is bounded, this simulates a suspended machine whose process
-   * reports the missed ticks. Otherwise all ticks occur at once.
+   * Moves the clock of a node forward. In runs with bounded clock drift, the engine gets a single tick that says how
+   * many ticks it missed, as after a suspension of the machine. In other runs, it gets a burst of ordinary ticks.
    */
   #jumpClock(node: SimulatedNode, ticks: number): boolean {
     if (!node.isResponsive) return false;
@@ -189,8 +192,8 @@ export class Faults {
   }
 
   /**
-   * Deletes the disk of a node. The peers then refuse the node, so it never rejoins. Does nothing unless every
-   * membership that may still be in effect keeps a quorum of intact disks.
+   * Deletes the disk of a node. The peers then refuse the node, so it never rejoins. The fault is skipped if it could
+   * leave the cluster without a quorum of intact disks.
    */
   #wipe(node: SimulatedNode): boolean {
     if (!this.#cluster.hasQuorum((other) => other !== node && other.isIntact)) return false;
@@ -258,7 +261,7 @@ export class Faults {
   }
 }
 
-/** Replaces the target `it` by the node that triggered the fault. */
+/** Replaces the placeholder `'it'` in a fault with the id of the node that triggered the fault. */
 function withTarget(fault: PlainFault, it: NodeId): PlainFault {
   const resolved = (target: Target) => (target === 'it' ? it : target);
   if (fault.type === 'changeMembers') {
@@ -276,9 +279,8 @@ function withTarget(fault: PlainFault, it: NodeId): PlainFault {
 }
 
 /**
- * Returns the trigger that an event matches, if any. A trigger is a situation in which a failure is likely to reveal a
- * bug. Faults at random times hit the milliseconds after an election once in a thousand seeds; triggered faults hit
- * that window every time.
+ * Returns the trigger that an event matches, if any. Triggers aim faults at short windows, such as the milliseconds
+ * after an election, which faults at random times hit only once in a thousand seeds.
  */
 function triggerOf(event: EngineEvent, isLeader: boolean): Trigger | undefined {
   switch (event.type) {

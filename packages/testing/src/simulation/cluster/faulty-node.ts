@@ -1,4 +1,7 @@
-/** A node outside the healthy quorum, which stays faulty while the recovery phase checks progress. */
+/**
+ * A node that stays faulty in the recovery phase: the last phase of a run, which checks that a healthy quorum of the
+ * other nodes makes progress.
+ */
 import type { Random } from '@synod/core';
 import type { LastingFault } from '../scripts/script.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
@@ -9,7 +12,7 @@ const foreverUs = 1e12;
 /** Number of ticks for which a node with bad links may lead. */
 const leadingTicksMax = 50;
 
-/** Keeps up the fault of one node. */
+/** Injects a lasting fault into one node. */
 export class FaultyNode {
   readonly #cluster: SimulatedCluster;
   readonly #node: SimulatedNode;
@@ -47,8 +50,9 @@ export class FaultyNode {
     if (node.state !== 'up') return;
     if (fault === 'crashLoop' && this.#random.chance(0.05)) node.stop('crashed');
     if (fault === 'lossyLinks') this.#cutSomeLinks();
-    // A leader stays as long as a quorum answers its heartbeats, even if it loses most messages, cannot reach a healthy
-    // node, or depends on a node whose disk hangs. That is a documented limit, so an operator stops such a leader.
+    // A leader with bad links stays leader as long as a quorum answers its heartbeats, even if it blocks progress. For
+    // example, it may reach a node whose disk hangs, but not a healthy node. This is a documented limitation, so the
+    // simulation stops that leader, as an operator would.
     const hasBadLinks = fault === 'lossyLinks' || fault === 'partlyConnected';
     if (hasBadLinks && node.isLeader && ++this.#leadingTicks > leadingTicksMax) this.stop();
   }

@@ -1,7 +1,7 @@
 /**
- * The simulated network: frames that are lost, duplicated, reordered, delayed and damaged. Each link has its own
- * random stream. A setting decides whether links preserve message order. A single connection preserves the order, but
- * a reconnect can reorder messages while the old connection still delivers.
+ * The simulated network, which loses, duplicates, reorders, delays and damages frames. Each link has its own random
+ * stream. With `conditions.inOrder`, a link preserves message order, like a single connection, except for the late
+ * copies from `echo`. Without that setting, messages can overtake each other, as they can after a reconnect.
  */
 import type { Random } from '@synod/core';
 import { BytePool } from '@synod/core/toolkit';
@@ -52,7 +52,7 @@ export class Links {
     delay: [],
   };
   #echoLateUs = 0;
-  /** Allocating a small array for each frame would be slow. */
+  /** Memory for the copies of frames. It is pooled, because allocating a small array for each frame would be slow. */
   readonly #pool = new BytePool();
 
   constructor(world: LinkWorld, nodes: number, random: Random) {
@@ -138,7 +138,10 @@ export class Links {
     return true;
   }
 
-  /** Ends all faults of the network. Messages that are held back are lost. Do not end single faults afterwards. */
+  /**
+   * Ends all faults of the network, and drops the messages that are held back. Afterwards, do not call the functions
+   * that `cut`, `clog`, `rate` or `echo` returned for those faults.
+   */
   heal(): void {
     for (const link of this.#links) {
       link.cuts = 0;

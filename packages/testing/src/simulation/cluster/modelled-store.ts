@@ -7,7 +7,10 @@ import type { Coverage } from '../coverage.js';
 import { exponential } from '../drawing.js';
 import { SimulatedDisk, type StoredSnapshot } from './simulated-disk.js';
 
-/** Result of the next sync. After `disk full`, the host ignores the error and carries on without the receipts. */
+/**
+ * Result of the next sync. After `disk full`, the node ignores the error and keeps running, but the pending writes are
+ * never acknowledged to its engine.
+ */
 export type SyncOutcome = 'succeeds' | 'fails' | 'disk full' | 'crashes';
 
 /** Why a process ended. */
@@ -22,7 +25,7 @@ export interface StoreOwner {
   readonly coverage: Coverage;
   /** Number of saves that the engine may have in flight. */
   readonly savesInFlightMax: () => number;
-  /** Restarts the process after a while, as an operator would who finds it stalled. */
+  /** Restarts the process after a delay, like an operator who notices that it has stalled. */
   readonly restartLater: () => void;
   /** Current mean duration of a sync in microseconds. */
   readonly meanSyncUs: () => number;
@@ -33,7 +36,7 @@ export interface StoreOwner {
   readonly later: (delayUs: number, run: () => void, otherwise?: () => void) => void;
   /** Stops the process. */
   readonly stop: (reason: StopReason) => void;
-  /** Executes effects that waited for writes. */
+  /** Executes the engine's pending output, such as messages that had to wait until a write was durable. */
   readonly settle: () => void;
 }
 
@@ -50,7 +53,7 @@ export class ModelledStore {
   nextSync: SyncOutcome = 'succeeds';
   /** Whether the running process has ignored a failed write. */
   hasLostWrites = false;
-  /** Time that every sync takes before its random part, in microseconds. */
+  /** Fixed time that is added to the random duration of every sync, in microseconds. */
   syncUsMin = 0;
   readonly #owner: StoreOwner;
   #saves: Save[] = [];
@@ -125,8 +128,9 @@ export class ModelledStore {
   }
 
   /**
-   * Loses the pending writes, or all but a prefix, and lets the node run on. Later writes succeed, unless the storage
-   * takes several at once: its contract then requires it to refuse them.
+   * Simulates a full disk: keeps a random prefix of the pending writes, acknowledges none, and lets the node keep
+   * running. If `savesInFlightMax` is above 1, the storage contract forbids writes after a failed one, so `save` drops
+   * all later writes. Otherwise later writes succeed.
    */
   #loseWrites(): void {
     const { coverage, restartLater } = this.#owner;

@@ -9,7 +9,7 @@ import type { ChangeResult } from './applied-machine.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
 import type { SimulatedNode } from './simulated-node.js';
 
-/** Retry interval and time limit of a procedure. */
+/** Retry interval and time limit of a procedure (a sequence of membership changes), in microseconds. */
 const retryUs = 700_000;
 const procedureUs = 60_000_000;
 
@@ -57,7 +57,7 @@ export class Operator {
   #afterRemoval(removed: readonly NodeId[], { stopUs, backAfterUs }: MembershipPlan): void {
     if (removed.length === 0 || this.#isOver) return;
     const { queue, coverage } = this.#cluster;
-    // Deferred to a separate event, because a node must not change while it executes its effects.
+    // Stop the nodes in a separate event, because the node that answered is still processing its engine's output.
     if (stopUs !== undefined) queue.after(0, () => this.#stop(removed, stopUs));
     if (backAfterUs === undefined) return;
     const nothing = { voters: [], learners: [], leave: [], admitLagging: false };
@@ -113,7 +113,7 @@ export class Operator {
     return target.members.every(({ role }) => role !== 'voter') || isQuorum(target, isIntact);
   }
 
-  /** Returns the requested members. The ordinal of a member is the number of its node. */
+  /** Returns the result of applying a plan to `present`. A member's `ordinal` is the number in its id: 3 for n3. */
   #targetOf(present: Membership, { voters, learners, leave, flaw }: MembershipPlan): Membership {
     const roles = new Map<NodeId, Member['role']>();
     const removed = this.#named(leave);
@@ -143,7 +143,7 @@ function removedNodes(before: Membership, after: Membership): readonly NodeId[] 
   return before.members.map(({ id }) => id).filter((id) => !stays(id));
 }
 
-/** Returns the members with all ordinals increased by one, so that each ordinal is either another node's or unknown. */
+/** Makes a request invalid on purpose: adds 1 to every ordinal, so that no member keeps its own. */
 function renumbered(members: readonly Member[]): readonly Member[] {
   return members.map((member) => ({ ...member, ordinal: member.ordinal + 1 }));
 }

@@ -1,6 +1,6 @@
 /**
  * State that is known to be durable on a node's disk, according to the storage contract: each write is complete or
- * absent. The store simulates delays, lost writes and errors.
+ * absent. Delays, lost writes and errors are simulated by `ModelledStore`.
  */
 import type {
   DurableWrite,
@@ -20,7 +20,7 @@ export interface StoredSnapshot {
   readonly bytes: Uint8Array;
 }
 
-/** Durable state of one node, with the bytes of its snapshot and with what the checks ask about it. */
+/** Durable state of one node. Extends `DiskModel` with the snapshot's bytes and with queries for the safety checks. */
 export class SimulatedDisk extends DiskModel {
   /** The newest snapshot with its bytes. */
   stored: StoredSnapshot | undefined;
@@ -81,8 +81,8 @@ export class SimulatedDisk extends DiskModel {
   }
 
   /**
-   * Discards memberships up to an index. The membership at the new start of the log comes from the log or from the
-   * snapshot that replaces the log.
+   * Discards the memberships up to the index `through`, and records the membership at the new start of the log. That is
+   * the snapshot's membership if a snapshot at `through` replaces the log, and otherwise the last discarded one.
    */
   #discardMemberships(through: LogIndex, bySnapshot: boolean): void {
     const meta = this.snapshot;

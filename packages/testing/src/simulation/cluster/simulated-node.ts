@@ -1,6 +1,7 @@
 /**
- * A simulated node: an engine, a disk and a state machine. Replaces the production runtime by a fast model in virtual
- * time that can crash between any two steps.
+ * A simulated node: an engine, a disk and a state machine. Replaces the production runtime with a fast model in virtual
+ * time that can crash between any two steps. The engine does no I/O: it returns effects (writes, messages, committed
+ * entries and events), which the node executes.
  */
 
 import {
@@ -48,13 +49,13 @@ export interface NodeWorld extends MachineWorld, LinkWorld {
   readonly options: RunOptions<EngineMessage>;
 }
 
-/** Number of ticks for which a leader must stay after a campaign to count as undisturbed. */
+/** A removed node's campaign counts as harmless if the leader still leads the same term this many ticks later. */
 const undisturbedTicks = 100;
 
 /** A node of the simulated cluster. */
 export class SimulatedNode {
   readonly id: NodeId;
-  /** Its position in the list of nodes, by which the links know it. */
+  /** Index of this node in `world.nodes`. `Links` identifies nodes by this number. */
   readonly position: number;
   readonly store: ModelledStore;
   readonly pause: ProcessPause;
@@ -62,7 +63,7 @@ export class SimulatedNode {
   applied: AppliedMachine;
   /** `lost` if the node never returns. */
   state: 'up' | 'down' | 'lost' = 'down';
-  /** Whether clients know that the node is faulty, and use it only while it leads. */
+  /** Whether clients avoid this node because it is faulty. They still use it while it is the leader. */
   isAvoided = false;
   /** Number of times that the process was started. */
   starts = 0;
@@ -85,10 +86,10 @@ export class SimulatedNode {
   #isApplyPlanned = false;
   #isInTurn = false;
   #calls = 0;
-  /** Value of `starts` when the node began the snapshot that is in progress. */
+  /** Equals `starts` while the current process is storing its own snapshot. A restart thus invalidates the value. */
   #snapshotSince: number | undefined;
 
-  /** @param random - The random stream of the world, from which the node forks its own. */
+  /** @param random - The cluster's random generator, from which the node forks its own. */
   constructor(id: NodeId, position: number, world: NodeWorld, random: Random) {
     this.id = id;
     this.position = position;
@@ -136,7 +137,7 @@ export class SimulatedNode {
     return this.store.disk;
   }
 
-  /** Digest of the engine, for the trace hash. */
+  /** Digest of the engine's state, used to check that a run is reproducible. */
   fingerprint(): string {
     return this.#engine?.fingerprint() ?? '';
   }
@@ -211,7 +212,8 @@ export class SimulatedNode {
     // As in production, the engine must know the elapsed time before it uses a lease.
     if (mode === 'lease') this.catchUp();
     this.step({ type: 'read', context, mode });
-    // The answer is checked first, because a stale answer is a more precise finding than an invalid lease.
+    // Check the lease only after `step`. If an invalid lease causes a stale read in `step`, the run then fails with the
+    // stale read, which is the more precise error.
     if (mode === 'lease') this.#world.leases.asked(this);
   }
 
@@ -332,8 +334,8 @@ export class SimulatedNode {
   #execute(effects: Effects<EngineMessage>): void {
     const { save } = effects;
     if (save !== undefined) {
-      // Check only the entries that the node wrote as leader of its last reported term. It may have lost its leadership
-      // since.
+      // If this node has created a membership entry as leader, check that it was allowed to. `isLeader` may be
+      // outdated, so compare the entry's term too, to exclude entries received from a newer leader.
       const { isLeader, term } = this;
       if (isLeader && save.entries.some((entry) => entry.kind === 'membership' && entry.term === term))
         this.#world.ledger.changesMembers(this.id, term, this.#requireEngine().status().commitIndex);
@@ -350,7 +352,8 @@ export class SimulatedNode {
       if (event.type === 'campaignStarted') this.#watchCampaign();
       this.#reported.apply(event);
     }
-    // Wait for the remaining effects, because an event may refer to entries that are only in the next write.
+    // `endTurn` compares the reported membership with the log. Skip it while the engine has more to save, because an
+    // event may refer to entries that are only in the next write.
     if (effects.hasMore !== true) this.#reported.endTurn();
     for (const message of effects.send) this.#send(message);
     if (save !== undefined) this.store.save(save, () => this.step({ type: 'saved', receipt: save.receipt }));
@@ -364,7 +367,7 @@ export class SimulatedNode {
     this.#planApply();
   }
 
-  /** Counts the campaigns of removed nodes, and those that a leader survives. */
+  /** Counts, for the coverage report, how often a removed node campaigns, and how often the leader survives that. */
   #watchCampaign(): void {
     const { ledger, coverage, nodes, queue, conditions } = this.#world;
     if (ledger.memberships.isMember(this.id)) return;
@@ -411,7 +414,10 @@ export class SimulatedNode {
     if (receiver !== undefined) this.#transferSnapshot(receiver, stored, offer);
   }
 
-  /** A transfer takes time and can fail. The receiver stores the snapshot before its engine gets the offer. */
+  /**
+   * Simulates a transfer, which takes time and can fail. The receiver stores the snapshot before its engine gets
+   * `message`.
+   */
   #transferSnapshot(receiver: SimulatedNode, snapshot: StoredSnapshot, message: EngineMessage): void {
     const { links, coverage, queue } = this.#world;
     const { starts, position: from } = this;

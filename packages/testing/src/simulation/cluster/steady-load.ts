@@ -1,6 +1,7 @@
 /**
- * The load of the recovery phase: reads and a write at every tick. A quiet cluster hides bugs in which each request
- * postpones a timer, or in which a follower catches up only while the log does not grow.
+ * The load of the recovery phase, which checks liveness at the end of a run: reads and a write at every tick. Some bugs
+ * show only under constant load, such as a timer that never fires because each request resets it, or a follower that
+ * cannot catch up while the log grows.
  */
 import type { LogIndex, Random } from '@synod/core';
 import { pick } from '../drawing.js';
@@ -9,10 +10,10 @@ import { SimulatedClient } from './clients.js';
 import type { SimulatedCluster } from './simulated-cluster.js';
 import type { SimulatedNode } from './simulated-node.js';
 
-/** Maximum number of pending writes. Without a limit, the queue before a slow disk would grow forever. */
+/** Maximum number of pending writes. Without a limit, writes would queue up forever if a disk is slow. */
 const writersMax = 4;
 
-/** Sends requests at every tick, and knows which of them are still owed an answer. */
+/** Sends requests at every tick, and tracks the unanswered ones. */
 export class SteadyLoad {
   readonly clients: readonly SimulatedClient[];
   readonly #cluster: SimulatedCluster;
@@ -46,10 +47,11 @@ export class SteadyLoad {
   }
 
   /**
-   * Describes the first thing that the cluster has yet to do, or returns `undefined` if it has made progress since a time.
+   * Checks that the cluster has made progress since `sinceUs`. Returns a description of the first check that fails,
+   * such as "n2 answers no reads", or `undefined` if all pass.
    *
-   * @param members - The nodes that must serve.
-   * @param committed - The highest index that was committed at that time.
+   * @param members - The nodes that must catch up and answer reads.
+   * @param committed - The highest index that was committed at `sinceUs`.
    */
   missingProgress(
     members: readonly SimulatedNode[],
@@ -67,7 +69,7 @@ export class SteadyLoad {
   }
 
   #read(node: SimulatedNode, mode?: 'index'): void {
-    // A sync that began before the recovery phase can still stop a healthy node once.
+    // Even a healthy node can be down for a while, if a sync that began before the recovery phase fails.
     if (!node.isResponsive) return;
     const read = { node, beganUs: this.#cluster.queue.nowUs };
     this.#pendingReads.add(read);

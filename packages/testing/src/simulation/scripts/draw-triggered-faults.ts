@@ -2,7 +2,7 @@
  * Generates the triggered faults of a seed: faults that fire after an event, such as an election, instead of at a fixed
  * time. Half of them are random combinations. The others follow known bugs of consensus implementations: leaders that
  * fail before they replicate, voters that crash between vote and response, messages of one term that arrive in another,
- * and leaders that are paused during the next election.
+ * and leaders that are paused during the next election. The target `'it'` means the node on which the event occurred.
  *
  * Each exported function takes a random stream that nothing else uses, the ids of the nodes, and the duration of the
  * fault injection phase (`untilUs`).
@@ -24,7 +24,7 @@ const millisecond = 1_000;
 /**
  * Draws the triggered faults of a run.
  *
- * @param countMax - Maximum number of triggered faults; 0 for none.
+ * @param countMax - Maximum number of draws, each of which adds up to three triggered faults; 0 for none.
  */
 export function drawTriggeredFaults(
   random: Random,
@@ -79,7 +79,10 @@ export function drawMembershipFaults(
   return steps;
 }
 
-/** Draws a fault that can hit a membership change between its two entries, or between commit and completion. */
+/**
+ * Draws a fault that can interrupt a membership change: between the joint entry and the final entry, or after the
+ * commit but before the change is reported as complete.
+ */
 function drawMemberFault(random: Random, ids: NodesOfScript): PlainFault {
   const node: Target = pick(random, ['it', 'leader', 'leader']);
   const forUs = drawDuration(random);
@@ -149,7 +152,7 @@ export function drawLeaseFaults(
   }
   add(0, cutOff);
   if (random.chance(0.3)) {
-    // Starts a campaign whenever an election timeout could have just expired.
+    // Start a campaign about once per tick, so that one of them comes just after an election timeout has expired.
     for (let ticks = 0; ticks < 60; ticks++)
       add(100 * millisecond, { type: 'campaign', node: pick(random, founders) });
     return steps;
@@ -197,8 +200,11 @@ export function drawOldTerms(
 
 /**
  * Draws a sequence in which a new leader must choose between conflicting entries (Paxos Made Simple §2.2, P2c; Raft
- * §5.4.1). A leader accepts commands in a minority. Its successor commits other commands at the same indexes, but is cut
- * off before any follower learns that. The minority then returns, often with the longest log, for the next election.
+ * §5.4.1):
+ *
+ * 1. A leader is partitioned into a minority, and keeps accepting commands.
+ * 2. Its successor commits other commands at the same indexes, but is cut off before any follower learns of the commit.
+ * 3. The minority, which often has the longest log, reconnects and takes part in the next election.
  */
 export function drawUnannouncedCommits(
   random: Random,
@@ -215,7 +221,8 @@ export function drawUnannouncedCommits(
       });
     const side = founders.length < 5 ? ['it'] : ['it', pick(random, founders)];
     once('proposes', 0, { type: 'partition', side, forUs: 2 * second });
-    // The acknowledgements reach the successor only when it can no longer send.
+    // Hold back the acknowledgements to the successor until its outgoing links are cut. It then commits the entries,
+    // but cannot tell the followers.
     const heldUs = random.integer(100, 500) * millisecond;
     for (const from of founders) once('leads', 0, { type: 'clog', from, to: 'it', forUs: heldUs });
     once('leads', heldUs, { type: 'isolate', node: 'it', direction: 'out', forUs: apartUs });
@@ -265,8 +272,8 @@ function drawKnown(random: Random, ids: readonly NodeId[]): readonly TriggeredRu
 }
 
 /**
- * Leaders fail while few nodes have their entries, are elected again soon, and receive responses that belong to their
- * earlier term.
+ * Draws faults that make a leader fail while few nodes have its entries. The aim is that the same node is soon elected
+ * again, and then receives responses from its earlier term.
  */
 function drawOldAnswers(random: Random, other: NodeId): readonly TriggeredRule[] {
   const forUs = pick(random, [300 * millisecond, 700 * millisecond, 1_500 * millisecond]);
