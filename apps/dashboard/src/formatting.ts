@@ -64,7 +64,7 @@ export function shorten(text: string, charactersMax: number): string {
   return characters.length <= charactersMax ? text : `${characters.slice(0, charactersMax - 1).join('')}…`;
 }
 
-/** Formats a Raft term as `term 5`, and a Paxos ballot as `ballot 3.1` (round 3, started by the first member). */
+/** Formats a Raft term as `term 5`, and a Paxos ballot as `ballot 3.1` (round 3, started by member number 1). */
 export function formatTerm(engine: string | undefined, term: number | undefined): string {
   if (term === undefined) return engine === 'paxos' ? 'ballot ?' : 'term ?';
   return engine === 'paxos' ? `ballot ${formatBallot(term)}` : `term ${formatCount(term)}`;

@@ -33,7 +33,7 @@ export const systemClock: Clock = {
   },
 };
 
-/** How long calls such as `client.share` wait for the store before they resolve and continue in the background. */
+/** Default time that calls like `client.share` wait for the store before they resolve and go on in the background. */
 export const startPatienceMs = 2000;
 
 /**
@@ -116,7 +116,7 @@ export class Deadline {
   }
 
   /**
-   * Waits for the application's schema to validate a value. Rejects with `TIMED_OUT` at the deadline, or with `ABORTED`
+   * Waits for the application's schema to validate a value. Rejects with `TIMED_OUT` at the deadline. Also rejects
    * if the signal is aborted. The validation itself cannot be interrupted.
    */
   async validated<Value>(validation: Promise<Value>): Promise<Value> {

@@ -19,7 +19,10 @@ export interface EmbedOptions extends ApplicationOptions, SettingOptions<StoreSe
 export interface ServeOptions {
   /** TCP port; 0 for any free one. */
   readonly port: number;
-  /** Address to listen on. Default `127.0.0.1`. An address that other machines can reach needs `token` or `tls.ca`. */
+  /**
+   * Address to listen on. Default `127.0.0.1`. An address that other machines can reach needs `token` or `tls.ca`,
+   * unless `insecureAllowAnyClient` is set.
+   */
   readonly host?: string | undefined;
   /**
    * URL that the member list shows to clients. Default: built from `host` and `port`. If `host` is a wildcard such as
@@ -38,7 +41,8 @@ export interface ServeOptions {
   readonly token?: string | readonly string[] | undefined;
   /**
    * Token for operators. If it is set, this port also serves the routes of `requestHandler`, which the `synod` commands
-   * use. The token allows reading and changing all data, and changing the members. Default: the routes are not served.
+   * use. The token allows reading and changing all data, and changing the members. Default: none, so of these routes
+   * only `/v1/health` and `/metrics` are served.
    */
   readonly operatorToken?: string | readonly string[] | undefined;
   /**
@@ -62,7 +66,7 @@ export interface EmbeddedStore extends ApplicationNode {
    *
    * 1. Closes the client, which tells the holders of its locks to stop, and waits for them.
    * 2. Waits for the clients of other nodes that are closing too, because they still need a majority. By default, this
-   *    takes at most 30 seconds.
+   *    takes at most about 30 seconds.
    * 3. Transfers the leadership if this node leads, completes the requests in flight, and closes the node.
    *
    * @param options - Limits steps 1 and 2, including any wait for a majority. Step 3 is not cut short, so the directory

@@ -21,7 +21,7 @@ export const quotaBytesDefault = 2 * 2 ** 30;
  * a smaller share of a memory limit below 1 GiB.
  *
  * @param given - The setting `quotaBytes`. 0 stands for the default, and `Number.MAX_SAFE_INTEGER` for none.
- * @param warn - Called if a store of `given` bytes cannot fit into memory.
+ * @param warn - Called if the given quota is far too large for the memory limit.
  */
 export function fitQuota(given: number, warn: (message: string) => void): number {
   const limit = memoryLimit();

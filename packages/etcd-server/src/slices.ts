@@ -42,7 +42,7 @@ export class Slots {
 
 /** Number of steps after which a result counts as large. */
 const smallStepsMax = 16;
-/** The slots for building large results, by scheduler. Nodes in one process share memory, so they share the slots. */
+/** The slots for building large results, by scheduler. Nodes that share a scheduler also share memory. */
 const buildersOf = new WeakMap<Scheduler, Slots>();
 
 /** Runs steps, starting at once if the current turn has time, and resolves with their result. */

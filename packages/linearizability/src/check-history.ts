@@ -193,7 +193,7 @@ class PartitionScheduler<Input, Output> {
   }
 
   /**
-   * Records that a partition has no linearization, and finds the first operation whose answer no order can explain.
+   * Records that a partition has no linearization, and looks for the first operation whose answer no order can explain.
    *
    * A search that used look-ahead (`Model.mayFitLater`) may have abandoned paths before they reached that operation, so
    * the operation is not known yet. In that case the search is repeated. Each repetition must explain one more answer

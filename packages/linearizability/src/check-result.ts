@@ -51,7 +51,8 @@ export interface Failure<Input, Output> {
   readonly partition: PartitionReport<Input, Output>;
   /**
    * The operation with the earliest answer that no order can explain together with all answers before it. Answers that
-   * arrived later are taken into account too, if their operations were concurrent.
+   * arrived later are taken into account too, if their operations were concurrent. If `isFirst` is `false`, this may be
+   * an earlier operation instead.
    */
   readonly operation: Operation<Input, Output>;
   /**

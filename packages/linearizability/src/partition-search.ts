@@ -6,7 +6,7 @@
  * Terms:
  * - Configuration: the set of operations that have taken effect, with the resulting state.
  * - Path: the steps that lead to a configuration. A step is "chosen" if it is one of several alternatives.
- * - Kind: operations with equal input and output have the same kind.
+ * - Kind: operations with equal input and output normally have the same kind.
  * - A closed operation has a known answer, and an open one does not. Open operations of one kind form a group.
  * - Frontier: the position of the earliest answer that is not "explained", because its operation is not on the path.
  * - Moment: a position in the time-ordered sequence of all calls and answers.
@@ -24,10 +24,10 @@
  *
  * These rules lose no linearization. Proof by contradiction: among the visited configurations that can be completed to
  * a linearization, take one with the fewest chosen steps left; break ties by the fewest other steps. Suppose that
- * a rule forbids its next step. Each rule is justified by a reordering: swapping two operations of one kind, placing an
- * unobserved change before an overwriting operation, or omitting an operation that makes no difference. That reordering
- * gives a shorter completion, from this configuration or from one on its path. This contradicts our choice. If the
- * cache prunes a configuration, the same argument applies to the visited configuration that replaces it.
+ * a rule forbids its next step. Each rule is justified by a reordering, such as swapping two operations of one kind,
+ * placing an unobserved change before an overwriting operation, or omitting an operation that makes no difference. That
+ * reordering gives a shorter completion, from this configuration or from one on its path. This contradicts our choice.
+ * If the cache prunes a configuration, the same argument applies to the visited configuration that replaces it.
  */
 import {
   anyState,

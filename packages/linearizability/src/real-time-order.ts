@@ -13,7 +13,7 @@ const openEnd = Number.POSITIVE_INFINITY;
 
 /**
  * Numbered operations; the arrays are indexed by that number, unless stated otherwise. Operations with equal input and
- * output have the same `kind`. An operation is closed if its answer is known, and open if not.
+ * output normally have the same `kind`. An operation is closed if its answer is known, and open if not.
  */
 interface Operations {
   readonly count: number;

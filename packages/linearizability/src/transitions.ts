@@ -1,7 +1,7 @@
 /**
- * A model as a transition table. Operations with equal input and output are of the same kind. States and kinds are
- * numbered, and the model is called once for each combination of state and kind. Numbers are assigned by exact
- * comparison of keys, so equal numbers mean equal states.
+ * A model as a transition table. Operations with equal input and output are normally of the same kind. States and kinds
+ * are numbered, and the model's `step` is called at most once for each combination of state and kind. Numbers are
+ * assigned by exact comparison of keys, so equal numbers mean equal states.
  */
 import { InvalidArgumentError } from '@synod/core';
 import { describeContent, invariant } from '@synod/core/toolkit';

@@ -1,8 +1,8 @@
 /**
  * Backups of any state machine, and the recovery from a lost majority. Each restore, import and recovery begins a new
  * epoch, that is, a new history of the cluster. Nodes of the old epoch are refused. By default, the log index jumps
- * above every index that the old nodes can have reached. If your state machine issues increasing numbers, such as
- * fencing tokens, implement `BackupHooks.beginEpoch` to make those numbers jump too.
+ * above every index that the old nodes can have reached. This relies on a correct clock. If your state machine issues
+ * increasing numbers, such as fencing tokens, implement `BackupHooks.beginEpoch` to make those numbers jump too.
  *
  * @example
  * ```ts

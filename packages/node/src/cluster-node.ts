@@ -22,7 +22,7 @@ export interface CloseOptions {
    *
    * The default waits for the pending calls of `submit`, `propose` and `retry`. It gives up early enough to leave time
    * for the rest of the shutdown: a third of `timeoutMs` or 5 seconds, whichever is less. A call made during this wait
-   * is either executed, or refused with `CLOSED` and has no effect.
+   * is either handled as usual, or refused with `CLOSED` and has no effect.
    */
   readonly drain?: (() => Promise<void>) | undefined;
 }
@@ -91,7 +91,8 @@ export interface ClusterNode<Result> {
   propose(command: Uint8Array, options?: SubmitOptions): Promise<Applied<Result>>;
 
   /**
-   * Calls `attempt` again as long as it fails with a temporary error that had no effect, as during an election.
+   * Calls `attempt` again as long as it fails with a temporary error that had no effect, as during an election. Some
+   * temporary errors, such as `OVERLOADED`, are not retried.
    *
    * @param attempt - Receives the time that is left, in milliseconds. Pass this time and your signal to the calls that
    * it makes. If an attempt keeps running after the timeout or abort, `retry` rejects with the effect `unknown`. The

@@ -67,7 +67,7 @@ export function nextBallot(above: Term, ordinal: Member['ordinal']): Term {
   return ballotOf(ordinalOf(above) < ordinal && round > 0 ? round : round + 1, ordinal);
 }
 
-/** Returns whether a value is a ballot: an integer whose round and ordinal are both at least 1. */
+/** Returns whether a value is a ballot: an integer whose round is 1 to `roundMax` and whose ordinal is at least 1. */
 export function isBallot(value: unknown): value is Term {
   if (typeof value !== 'number' || !Number.isSafeInteger(value) || value > ballotMax) return false;
   return value >= ordinals && value % ordinals !== 0;

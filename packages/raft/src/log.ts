@@ -120,7 +120,8 @@ export class RaftLog {
 
   /**
    * Returns the highest index up to `from` whose term is at most `term`. If another log has `term` at index `from`, the
-   * two logs cannot match after the returned index. Uses a binary search, because terms never decrease along a log.
+   * entries that this search skips cannot match that log. Uses a binary search, because terms never decrease along a
+   * log. The search stops at the discarded prefix.
    */
   lastIndexWithTermAtMost(term: Term, from: LogIndex): LogIndex {
     let most = Math.min(from, this.lastIndex);

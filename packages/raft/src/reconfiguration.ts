@@ -36,7 +36,7 @@ export function changeMembership(state: RaftState, change: MembershipChange, pro
 
 function reasonToRefuse(state: RaftState, change: MembershipChange): Reason | undefined {
   if (state.role !== 'leader') return reasonNotLeader(state);
-  // The size limit is checked on the joint membership, because it is the largest entry that a change appends.
+  // The size limit is checked on the joint membership, because it is the largest entry that a change can append.
   const joint = { ...change.target, outgoingVoters: votersOf(state.membership) };
   return (
     reasonConflict(state.memberships, change.ifMembershipIndex) ??

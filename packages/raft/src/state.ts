@@ -178,7 +178,8 @@ export function mayLead({ id, quorum, memberships, commitIndex }: RaftState): bo
 
 /**
  * Returns whether a voter has reported a committed membership that excludes this node. If so, campaigning is pointless:
- * either this node lacks that committed entry and cannot win, or it has the entry and is not a voter.
+ * either this node lacks that committed entry and cannot win, or it has the entry and is not a voter. The report no
+ * longer counts once this node has a later membership.
  */
 export function wasRemoved({ notMemberAt, memberships }: RaftState): boolean {
   return notMemberAt > 0 && notMemberAt >= memberships.latest.index;

@@ -37,7 +37,7 @@ export function tickTransfer(state: RaftState): void {
   tickTransferWith(state, sendTimeoutNow, 'did not have the whole log');
 }
 
-/** Steps down immediately and asks the most up-to-date voter to campaign. */
+/** Steps down immediately and asks the most up-to-date responsive voter, if there is one, to campaign. */
 export function stepDownAndTransfer(state: RaftState, reason: string): void {
   const target = bestTarget(state);
   if (target !== undefined) {

@@ -21,7 +21,7 @@ export function reserveDamage(cluster: RuntimeCluster, node: RuntimeNode): boole
   if (nodes.some(({ isMisconfigured }) => isMisconfigured) || !members.includes(node)) return false;
   const voters = members.filter((member) => !learners.has(member));
   const intact = voters.filter((voter) => voter !== node && !damaged.has(voter));
-  // A voter repairs damage only if it has saved the fact that there are at least three voters; `isKnown` checks this.
+  // A voter repairs its log only if it has saved the fact that there are at least three voters; `isKnown` checks this.
   // The disk must also hold Synod's write-ahead log, recognized by its file `log-end`, because this code does not know
   // the files of a custom storage.
   const isKnown =

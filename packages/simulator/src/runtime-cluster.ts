@@ -78,7 +78,7 @@ export class RuntimeCluster implements Surroundings {
     return this.#haveFaultsEnded;
   }
 
-  /** Ends all faults: they wait in {@link RuntimeCluster.pause}, which from now on resolves immediately. */
+  /** Ends the faults that wait in {@link RuntimeCluster.pause}, which from now on resolves immediately. */
   endFaults(): void {
     this.#haveFaultsEnded = true;
     for (const end of this.#faults) end();

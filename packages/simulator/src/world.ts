@@ -66,13 +66,13 @@ export type RuntimeRule =
   | 'lists apply once'
   /** In a healthy cluster, a broken connection causes no change of the leader. */
   | 'stable leader'
-  /** When one node of a healthy cluster stops, the other nodes have a leader at once, and no call to them fails. */
+  /** When one node of a healthy cluster stops, the others have a leader almost at once, and no call to them fails. */
   | 'smooth failover'
   /** Every `close()` resolves. */
   | 'closes end'
   /**
-   * Two holders of a lock overlap only if the earlier holder was paused or has already been told to stop. A holder that
-   * can renew its lock does not lose it. Revoked locks are exempt.
+   * Two holders of an exclusive lock overlap only if the earlier holder was paused or has already been told to stop.
+   * A holder that can renew its lock does not lose it. Revoked locks are exempt.
    */
   | 'one holder'
   /** Fencing tokens grow, and a write that is conditional on a lock is applied only while that lock is held. */
@@ -88,15 +88,15 @@ export type RuntimeRule =
    */
   | 'writes'
   /**
-   * Reads are not stale, and watches miss no changes. A mirror (a client's local copy of keys) matches the store at one
-   * revision, and either is up to date or reports that it is disconnected.
+   * Reads are not stale, and watches of keys miss no changes. A mirror (a client's local copy of keys) matches the
+   * store at one revision. If it stays out of date, it reports that it is disconnected.
    */
   | 'freshness'
   /** An application that reaches a working majority is served. One that is not served gets an error or a warning. */
   | 'progress'
   /** Tasks keep running and problems are reported as the documentation says. Calls end within their time limits. */
   | 'documented behaviour'
-  /** A node that cannot serve does not report itself as ready. `explain()` does not say `healthy` while calls fail. */
+  /** A node whose reads keep failing is not ready. `explain()` does not say `healthy` while writes keep failing. */
   | 'readiness';
 
 /** What every run of a script reports. */
@@ -251,7 +251,8 @@ type Settle = (callback: () => void) => void;
  * Returns the platform's fastest way to run code after all promises: `process.nextTick` on Node.js, which runs after
  * all microtasks, otherwise `setImmediate` or `setTimeout`.
  *
- * @param onSettled - Called as soon as the promises have settled, before the real event loop gets a turn.
+ * @param onSettled - Called as soon as the promises have settled, before the real event loop gets a turn. Unused on a
+ * platform without `process.nextTick`.
  */
 function promiseSettler(onSettled: () => void): Settle {
   // biome-ignore lint/style/noRestrictedGlobals: only the platform knows when a turn of the event loop ends

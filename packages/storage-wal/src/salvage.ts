@@ -1,6 +1,6 @@
 /**
  * Makes a damaged storage usable again by cutting its log off before the first damage, or by emptying the log. This
- * loses data, so it is done only if the node's peers can replace the data (see `RepairRecord`), or during a recovery of
+ * can lose data, so it is done only if the node's peers can replace the data (see `RepairRecord`), or in a recovery of
  * the quorum. A marker file (a "mark") named `damaged` records the loss until the node's runtime removes it. A crash at
  * any step is harmless, because the next start finds the damage again.
  */
@@ -20,7 +20,7 @@ import type { WalLimits } from './wal-options.js';
 /** Name of the mark that describes the damage. */
 export const damagedMark = 'damaged';
 
-/** Suffix added to the names of damaged files. They are deleted at the first start after the repair. */
+/** Suffix added to the names of damaged files. They are deleted during a start, unless a repair is in progress. */
 const damagedSuffix = '.damaged';
 
 /**
@@ -85,7 +85,7 @@ export function recordedDamage(
   throw new StorageCorruptError(logEndPath, 0, expected, 'no readable file');
 }
 
-/** Deletes the `.damaged` files of earlier starts, unless the repair is still in progress. */
+/** Deletes the `.damaged` files, unless the repair is still in progress. */
 export async function removeRepaired(
   fileSystem: FileSystem,
   marks: ReadonlyMap<string, string>,

@@ -334,7 +334,7 @@ export function requireProgram(test: SkippableTest, program: string, debianPacka
   if (!isOnPath(program)) skipWithout(test, `${program} (Debian: ${debianPackage})`);
 }
 
-/** Skips a test unless the Kubernetes programs are on the PATH. It skips even in CI, because Debian lacks them. */
+/** Skips a test unless the Kubernetes programs are on the PATH. It skips even in CI, as Debian lacks most of them. */
 export function requireKubernetes(test: SkippableTest): void {
   for (const program of ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubeadm', 'kubectl'])
     if (!isOnPath(program))

@@ -9,7 +9,7 @@ export type RejectReason =
   | 'RATE_LIMITED'
   /** A new connection exceeded `pendingHandshakesMax`, so the oldest unauthenticated connection was closed. */
   | 'CROWDED_OUT'
-  /** The DNS lookup, the connection and the handshake took longer than `handshakeTimeoutMs`. */
+  /** An incoming connection did not complete its handshake within `handshakeTimeoutMs`. */
   | 'TIMED_OUT'
   /** The TLS handshake failed: no TLS, an old version, or no certificate signed by the cluster's authority. */
   | 'TLS_FAILED'
@@ -100,7 +100,7 @@ export type TransportEvent =
   /**
    * The handler of a call from `peer` threw `error`, or its result could not be sent. Two kinds of error are expected
    * and emit no event: a `CallRefusedError` that has no `cause`, and the `reason` of the call's aborted signal, whether
-   * it is thrown itself or is the `cause` of the thrown error.
+   * it is thrown itself or is the `cause` of an error other than `CallRefusedError`.
    */
   | {
       readonly type: 'handlerFailed';

@@ -160,7 +160,7 @@ export interface WorkerDocument {
   readonly requests: number;
   /** Mean latency of these requests; absent if there are none. */
   readonly latencyMs?: number | undefined;
-  /** A sentence that explains the worker's share of the requests; absent while the worker is not registered. */
+  /** A sentence that explains the worker's share of the requests; absent while the balancer has no address for it. */
   readonly reason?: string | undefined;
   readonly results: ResultsDocument;
 }

@@ -30,7 +30,7 @@ interface DemoFlags extends Omit<ClusterFlags, 'data'> {
   readonly smoke?: boolean;
 }
 
-/** Called when a startup step fails or takes too long. The demo continues unless this callback throws. */
+/** Called for a non-fatal startup problem, such as a slow election. The demo continues unless this callback throws. */
 type OnDelay = (error: unknown) => void;
 
 const leaderTimeoutMs = 20_000;

@@ -16,7 +16,7 @@ import type { Flags } from '../config/flags.js';
 
 import { printLine } from './terminal.js';
 
-/** Formats of a log line, by command. `synod etcd` uses the same formats as etcd. */
+/** Formats of a log line, by command. `synod etcd` uses formats similar to etcd's. */
 const layouts: Record<Flags['program'], Record<'text' | 'json', typeof formatText>> = {
   node: { text: formatText, json: formatJson },
   etcd: {

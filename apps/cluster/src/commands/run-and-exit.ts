@@ -4,7 +4,10 @@ import { startTracing, tracing } from '../api/process-tracing.js';
 import { exitCodeOf, exitUsage } from '../exit-codes.js';
 import { finishOutput, isReaderGone, printError, watchOutput } from './terminal.js';
 
-/** Runs a command, and exits with the code that `run` returns. If `run` throws, the error determines the code. */
+/**
+ * Runs a command, and exits with the code that `run` returns. If `run` throws, the error determines the code. A failure
+ * to write the output can override either code.
+ */
 export async function runAndExit(command: string | undefined, run: () => Promise<number>): Promise<never> {
   watchOutput();
   const code = await startTracing(command).then(run).catch(report);

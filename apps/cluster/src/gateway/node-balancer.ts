@@ -133,7 +133,7 @@ export class NodeBalancer {
       slowStart: { windowMs: slowStartMs },
       ejection: { ejectionMs, intervalMs: checkIntervalMs, ejectionMsMax },
       // Disables panic mode, in which the balancer also uses unhealthy nodes when too few are healthy. That would not
-      // help here, because an unhealthy node is unreachable or has reported that it cannot serve.
+      // help here, because an unhealthy node is normally unreachable or has reported that it cannot serve.
       panicShare: 0,
       onEvent: (event) => this.#report(event),
     });

@@ -131,7 +131,7 @@ async function follow<Value>(values: AsyncIterable<Value>, use: (value: Value) =
   try {
     for await (const value of values) use(value);
   } catch {
-    // The watch fails if somebody enables authentication or overwrites the demo's keys. Ignore the error, so that the
-    // demo keeps running. The dashboard then shows the last value that was received.
+    // The watch can fail if somebody enables authentication or overwrites the demo's keys. Ignore the error, so that
+    // the demo keeps running. The dashboard then shows the last value that was received.
   }
 }

@@ -60,7 +60,7 @@ export const sharedSettings: readonly SettingName[] = [
 /** The settings whose values `startLocalCluster` computes, instead of passing them on from the command line. */
 const ownSettings = ['id', 'directory', 'cluster', 'peers', 'clientListen', 'clientUrls'] as const;
 /**
- * Removes the settings' environment variables from the child processes, which get all settings as flags. A variable
+ * Removes the settings' environment variables from the nodes' processes, which get their settings as flags. A variable
  * such as `SYNOD_NAME` is meant for a single node, but every node would inherit it.
  */
 const withoutVariables = Object.fromEntries(settingNames.map((name) => [variableOf(name), undefined]));
@@ -138,7 +138,7 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
     processes,
     workers,
     stop: async () => {
-      // Stop the gateway and the workers first, because the nodes wait until these clients have disconnected.
+      // Stop the gateway and the workers first, because the nodes wait briefly for these clients to disconnect.
       await gateway.close();
       await workers?.stop();
       await Promise.all([...processes.values()].map((node) => node.stop()));
@@ -155,7 +155,7 @@ function flagsOf(id: string, flags: ClusterFlags): ClusterFlags {
 function argumentsOf(flags: ClusterFlags & FlagValues): readonly string[] {
   return [
     ...(flags.allowFaults ? agentArguments : []),
-    // The build combines all source files into dist/main.js, so this is the path of the running program.
+    // The build writes the program's entry point, `main.js`, next to the bundle that contains this code.
     fileURLToPath(new URL('./main.js', import.meta.url)),
     'node',
     ...formatFlags(flags, [...ownSettings, ...sharedSettings]),

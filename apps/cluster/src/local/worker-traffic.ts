@@ -39,7 +39,7 @@ const recentRequests = 120;
 const requestTimeoutMs = 10_000;
 const weightMax = 100;
 
-/** Sends requests from the first call of {@link WorkerTraffic.update} until {@link WorkerTraffic.stop}. */
+/** Sends requests to the addresses given to {@link WorkerTraffic.update}, until {@link WorkerTraffic.stop}. */
 export class WorkerTraffic {
   /** Number of requests that no worker has answered. */
   failures = 0;

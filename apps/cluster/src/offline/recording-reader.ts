@@ -102,10 +102,10 @@ export function replayRecordings(files: Iterable<Uint8Array>, selection: LineSel
   };
 }
 
-/** Returns the member names that `synod etcd` nodes have written into their recordings as notes. */
+/** Returns the member names that nodes have written into their recordings as notes. */
 export function namesIn(runs: readonly RecordedRun[]): MemberNames {
   const notes: string[] = [];
-  // Members of `synod etcd` have ids of 16 hexadecimal digits. Other nodes record no names, so skip their runs.
+  // Members started without `--id` get ids of 16 hexadecimal digits. Only such ids need names, so skip other runs.
   for (const run of runs.filter(({ node }) => /^[0-9a-f]{16}$/.test(node)))
     for (const record of run.records(engineChoices[run.engine].codec))
       if (record.type === 'note' && record.text.startsWith(namesNote)) notes.push(record.text);

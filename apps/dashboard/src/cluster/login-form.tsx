@@ -15,7 +15,7 @@ export function LoginForm() {
   async function logIn(body: string): Promise<void> {
     const sent = await send<{ token: string }>('v3/auth/authenticate', { method: 'POST', body });
     setProblem(sent.type === 'problem' ? sent.message : undefined);
-    // Drop the token only if the password is refused (HTTP 400). Other failures may just be an outage of the cluster.
+    // Drop the token only if the login is refused (HTTP 400). Other failures may just be an outage of the cluster.
     if (sent.type === 'response') credentials.token = sent.body.token;
     else if (sent.code === 'HTTP_400') credentials.token = undefined;
     setLoggedIn(credentials.token !== undefined);

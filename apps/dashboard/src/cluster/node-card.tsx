@@ -97,7 +97,7 @@ function explain(node: NodeViewDocument, findings: readonly Finding[]): string {
   const diverged = findings.find(({ code }) => code === 'STATE_DIVERGED');
   if (diverged !== undefined) return `${diverged.cause} ${diverged.next}`;
   if (!node.reachable && node.process?.state === 'stopped') {
-    // Show only the first line, which has the error and the advice. The rest lists causes or a stack trace.
+    // Show only the first line, which has the error and any advice. The rest lists causes or a stack trace.
     return sentence(node.process.exit?.message.split('\n')[0] ?? 'its process has ended');
   }
   if (!node.reachable && node.process?.state === 'starting')

@@ -36,7 +36,7 @@ export function TimeChart(properties: TimeChartProperties) {
   const isDark = useDarkScheme();
   const data: uPlot.AlignedData = [seconds, ...lines.map(({ points }) => points)];
 
-  // Recreate the chart when its options change. The colours are options too, so `isDark` is a dependency.
+  // Recreate the chart when its colours (`isDark`), time span or number of lines change.
   useEffect(() => {
     const element = holder.current;
     if (element === null) return;

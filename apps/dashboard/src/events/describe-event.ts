@@ -173,7 +173,7 @@ export function describeEvent(
 function describeRole({ from, to, reason }: EventOf<'roleChanged'>, { term }: Context): Sentence | undefined {
   if (to === 'leader') return notice('leadership', `becomes leader of ${term}: ${reason}`);
   if (from === 'leader') return notice('leadership', `steps down in ${term}: ${reason}`);
-  // Becoming a candidate or a follower needs no line, because `campaignStarted` and `leaderChanged` already report it.
+  // Becoming a candidate or a follower needs no line, because `campaignStarted` and `leaderChanged` usually report it.
   return to === 'learner' ? info('nodes', `becomes a learner, without a vote: ${reason}`) : undefined;
 }
 

@@ -27,7 +27,7 @@ const repeatWithinMs = 90_000;
 
 /**
  * Returns the timeline with an event added. An event that is already in the timeline is ignored, because the event
- * stream sends its newest events again after an interruption.
+ * stream may send its newest events again after an interruption.
  *
  * @param items - The current timeline; not modified.
  */

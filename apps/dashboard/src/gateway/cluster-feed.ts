@@ -1,5 +1,5 @@
 /**
- * Reads the state of the cluster: polls the gateway twice per second, and receives its event stream. Both are
+ * Reads the state of the cluster: polls the gateway up to twice per second, and receives its event stream. Both are
  * dispatched as actions to the page's reducer. The page still works without the stream, because polling is independent.
  */
 
@@ -107,7 +107,7 @@ export class EventBatch {
     if (sentence === undefined || (this.#types.size === typesMax && !this.#types.has(type))) return;
     const events = this.#types.get(type) ?? new Map<string, CountedEvent>();
     const key = `${sentence.about ?? event.node} ${sentence.text}`;
-    // One report can stand for many events: a node reports a frequent event once a minute, with a count in `repeats`.
+    // One report can stand for many events: a node combines some repeating events, and gives their count in `repeats`.
     const count = (events.get(key)?.count ?? 0) + Number(repeats ?? 1);
     events.delete(key);
     this.#types.set(type, events.set(key, { event, count }));

@@ -13,7 +13,7 @@ const hiddenPollMs = 5_000;
 
 /**
  * Polls a URL while the component is mounted. Pass `poll` to replace the default GET request. `poll` receives the last
- * body that was read for this URL, if there is one.
+ * body that it returned, if there is one. That body is discarded when `url` changes.
  */
 export function usePolled<Body>(
   url: string,

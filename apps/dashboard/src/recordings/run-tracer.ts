@@ -148,8 +148,8 @@ export interface Difference extends RecordedPlace {
 }
 
 /**
- * Finds the first step at which replicas have different values for the same log index. An instance compares either
- * committed entries or state hashes. Values can be added in any order.
+ * Finds the lowest log index at which replicas have different values. An instance compares either committed entries or
+ * state hashes. Values can be added in any order.
  */
 export class Comparison {
   /** The difference at the lowest index. */

@@ -93,7 +93,10 @@ export function describePaxosMessage(message: MultiPaxosMessage): string {
   }
 }
 
-/** Labels an entry. A command is shown as text if it is short ASCII, or else by size. Other entries show their kind. */
+/**
+ * Labels an entry. A command shows its text if it is short printable ASCII, or else its size. Other entries show
+ * their kind.
+ */
 export function describeEntry({ kind, data }: Entry): string {
   if (kind !== 'command') return kind;
   const isText = data.length <= textBytesMax && data.every((byte) => byte >= 0x20 && byte < 0x7f);

@@ -74,7 +74,7 @@ export function isHeartbeatStep({ events, notes, sent, received }: Step): boolea
   return [...sent, ...received].every(({ message }) => isHeartbeat(message));
 }
 
-/** Rewrites the Paxos ballots in a text from plain numbers to the form `3.1` (round 3, started by the first member). */
+/** Rewrites plain numbers after the word "ballot" to the form `3.1` (Paxos round 3, started by the first member). */
 export function formatBallots(text: string): string {
   return text.replace(/(?<=ballot )\d{4,}(?!\.?\d)/g, (ballot) => formatBallot(Number(ballot)));
 }
@@ -99,7 +99,7 @@ function describePhase1(event: EngineEvent, engine: EngineKind): string | undefi
     : `learns that ${event.voter} ${answer}`;
 }
 
-// Describes routine events. `describeEvent` omits them, because they would flood the dashboard's live event list.
+// Describes routine events. `describeEvent` omits them, because they would clutter the dashboard's live event list.
 function describeRoutineEvent(event: EngineEvent, step: Step, engine: EngineKind): string | undefined {
   const noun = engine === 'raft' ? 'index' : 'slot';
   if (event.type === 'entriesAppended') {

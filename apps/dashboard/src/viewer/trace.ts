@@ -78,10 +78,10 @@ export interface Step {
   readonly sent: readonly Flight[];
   readonly events: readonly EngineEvent[];
   readonly saved: readonly Entry[];
-  /** What happened outside the engine, as phrases that follow the node's name, such as "restarts from its disk". */
+  /** What happened besides `events`, as phrases that follow the node's name, such as "restarts from its disk". */
   readonly notes: readonly string[];
   readonly mark: Mark | undefined;
-  /** If this step sends messages that had to wait for a disk write, the earlier step that requested the write. */
+  /** If a recorded step completes a disk write and sends messages, the earlier step that requested the write. */
   readonly cause?: Step | undefined;
 }
 

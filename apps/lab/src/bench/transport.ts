@@ -1,7 +1,7 @@
 /**
  * Measures one-way messaging between two processes. The baseline ("peer" in the table) is `ws` at its defaults, which
- * has no checksums, queues, limits or heartbeats. `ws` with hand-written batching shows how cheap small messages can
- * be. socket.io is included as the best-known package with features comparable to `@synod/transport-ws`.
+ * has no checksums, send limits or heartbeats. `ws` with hand-written batching shows how cheap small messages can be.
+ * socket.io is included as the best-known package with features comparable to `@synod/transport-ws`.
  */
 import { fileURLToPath } from 'node:url';
 import { killSubprocesses, Subprocess } from '@synod/testing/internal/processes';

@@ -47,7 +47,7 @@ export const command = new Command('costs')
             const wanted = pick(1, 30, 900, 4000);
             const parts = create(pick, flags.login ? target.token : pick('', 'wrong'));
             const bytes = Buffer.concat(parts.map((part) => Buffer.from(part)));
-            // Limit the total to about 300 MB. More would exhaust the kernel's TCP memory, which both ends share.
+            // Limit the total to about 300 MB. More could exhaust the kernel's TCP memory, which both ends share.
             const connections = Math.min(wanted, Math.ceil(300e6 / bytes.length));
             const { sent, peak, growth, cpuMs, slowestMs, failure } = await flood(
               target,
@@ -76,8 +76,8 @@ export const command = new Command('costs')
   );
 
 /**
- * Floods the target for `ms`, and measures its memory and CPU time. Each connection sends `bytes`, never reads, and is
- * replaced when it closes. Meanwhile a legitimate client keeps writing, to check that the target still serves it.
+ * Floods the target for `ms`, and measures its memory and its main thread's CPU time. Each connection sends `bytes`,
+ * never reads, and is replaced when it closes. Meanwhile a legitimate client checks that it can still write.
  */
 async function flood(target: Target, portOffset: number, connections: number, bytes: Buffer, ms: number) {
   const { pid } = target.process;

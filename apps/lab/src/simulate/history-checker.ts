@@ -96,7 +96,7 @@ function inputOf(request: RegisterRequest): KeyValueInput {
 }
 
 /**
- * Lets the search abandon a wrong order early. Returns `false` if the register cannot get the value that `request` saw,
+ * Lets the search abandon a wrong order early. `false` means that the register cannot get the value that `request` saw,
  * whichever operations of `before` run first. The value counts as possible if the register already has it, or if one of
  * these operations sets the value or appends a suffix of it.
  */

@@ -37,7 +37,7 @@ export function varyChoices(random: Random, earlier: readonly number[]) {
 
 /** The fuzzer fills the store with keys before it sends requests. All these keys are attached to this lease. */
 export const sharedLease = 1n;
-/** A request that revokes `sharedLease`, and thereby deletes all keys with which the store is filled. */
+/** A request that revokes `sharedLease`, and thereby deletes all keys that are attached to it. */
 export const revocation = call('Lease/LeaseRevoke', 'lease/revoke', { ID: sharedLease });
 const value = Buffer.alloc(100, 'v');
 
@@ -53,7 +53,7 @@ export function putsFrom(first: number, end: number): object {
   return nested([16, 16, 32], put);
 }
 
-/** A generator for each kind of request. The kinds that delete data come last. */
+/** A generator for each kind of request. The kinds that delete the store's initial keys or history come last. */
 export const kinds: Readonly<Record<string, (chooser: Chooser) => Request>> = {
   range: (chooser) => call('KV/Range', 'kv/range', rangeOf(chooser)),
   'sorted range': ({ pick, keys }) => {

@@ -4,7 +4,7 @@
  * Node's `fetch` sends requests through an undici dispatcher. Some dispatchers need the host name and must not be given
  * an address: proxies, mocks, and those with their own DNS lookup. Not all can be recognized in advance. So requests
  * use the name until their dispatcher has been seen to connect directly to one of the name's addresses. Browsers and
- * mocks never report a connection, so with them this module does no DNS lookup.
+ * mocked requests never report a connection, so with them this module does no DNS lookup.
  */
 import { deferred } from '@synod/core/toolkit';
 

@@ -57,7 +57,7 @@ export interface Health {
 
   /**
    * Returns the ids of endpoints that may be picked but are likely to fail. A retry goes to them only if no other
-   * endpoint is left. Any request that excludes endpoints counts as a retry.
+   * endpoint with a share above 0 is left. Any request that excludes endpoints counts as a retry.
    */
   suspects?(): readonly string[];
 
@@ -72,7 +72,7 @@ export interface Health {
   /** Called when a request is sent to an endpoint. */
   picked?(slot: Slot, nowMs: number): void;
 
-  /** Called by `Balancer.answered` when a response begins. {@link Health.ended} follows, possibly much later. */
+  /** Called by `Balancer.answered` when a response begins. {@link Health.ended} normally follows, possibly much later. */
   answered?(slot: Slot): void;
 
   /**

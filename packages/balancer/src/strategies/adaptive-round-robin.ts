@@ -217,7 +217,7 @@ function takesTurn(view: EndpointView, other: Entry, due: Entry): boolean {
   // Do not pass the turn to an endpoint that fails more: it may look idle only because it rejects requests at once.
   if (other.misses > due.misses) return false;
   if (due.errors.isWorking && !other.errors.isWorking) return false;
-  // After `passesMax` passes, use the weight without the latency penalty. With the penalty, one long-lived stream would
+  // After `passesMax` passes, use the weight without the latency penalty. With the penalty, one long-lived stream could
   // make the endpoint look overloaded at every turn, so it would get no request to show that it is fast again.
   const weight = due.passes < passesMax ? due.weightBeforeErrors : view.weight(due.slot);
   const load = view.inFlight(due.slot) / weight;

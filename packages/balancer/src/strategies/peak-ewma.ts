@@ -27,8 +27,8 @@ export interface PeakEwmaOptions {
   readonly decayMs?: number | undefined;
   /**
    * Minimum latency attributed to a failed request, in milliseconds, 0 or more. It prevents an endpoint that fails fast
-   * from looking fast. While other requests succeed, failures are forgotten after a few seconds, so that an endpoint
-   * that has recovered is tried again. Default 10,000.
+   * from looking fast. While many other requests succeed, failures are normally forgotten after a few seconds, so that
+   * an endpoint that has recovered is tried again. Default 10,000.
    */
   readonly failureMs?: number | undefined;
 }
@@ -142,7 +142,7 @@ export class PeakEwma implements Strategy {
     });
   }
 
-  /** Returns cost × (requests in flight + 1) / weight. */
+  /** Returns cost × (requests in flight + 1) / weight. For an endpoint that has never answered, see `unknownCostMs`. */
   protected load(view: EndpointView, slot: Slot, nowMs: number): number {
     // As in Finagle, each read of the cost adds a sample of 0, so that the cost of an endpoint without
     // requests decays.

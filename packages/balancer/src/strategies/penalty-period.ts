@@ -14,7 +14,7 @@ const meanLatenciesMin = 30;
 
 /**
  * The time from a failure until the penalties of all endpoints end. The penalties end together because bad requests can
- * get every endpoint penalized. If one penalty then ended first, that endpoint would get all the traffic.
+ * get every endpoint penalized. If one penalty then ended first, that endpoint could get all the traffic.
  */
 export class PenaltyPeriod {
   #startedAtMs: number | undefined;

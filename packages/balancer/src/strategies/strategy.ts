@@ -47,7 +47,7 @@ export interface Strategy {
 
   /**
    * Called when the caller reports with `Balancer.answered` that a successful response has begun.
-   * {@link Strategy.ended} follows, possibly much later.
+   * {@link Strategy.ended} normally follows, possibly much later.
    */
   answered?(slot: Slot): void;
 

@@ -26,7 +26,7 @@ const skippedMax = 128;
  * @remarks
  * With integer weights whose sum is W, and while the set and its health do not change, each endpoint gets exactly w of
  * any W consecutive picks. The picks repeat in the same cycle as in nginx. With up to nine endpoints, an endpoint's
- * number of picks since the start of the cycle differs from its exact share by less than 1.5. A pick takes O(n).
+ * number of picks since the start of the cycle differs from its exact share by less than 2. A pick takes O(n).
  *
  * @example
  * ```ts

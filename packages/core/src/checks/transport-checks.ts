@@ -1,4 +1,4 @@
-/** Checks that all transports share. They cover the arguments of `send` and the results of the user's handler. */
+/** Checks that transports share. They cover the arguments of `send` and the results of the user's handler. */
 
 import type {
   HelloRefusal,

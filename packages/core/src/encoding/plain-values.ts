@@ -1,7 +1,7 @@
 /**
- * Binary encoding of JavaScript values, used to record a consensus engine's state and inputs. It supports primitives,
- * byte arrays, arrays, maps, sets, plain objects, and instances of registered classes. Repeated strings and lists of
- * field names are written once.
+ * Binary encoding of JavaScript values, used to record a consensus engine's state and inputs. It supports numbers,
+ * strings, booleans, `undefined`, byte arrays, arrays, maps, sets, plain objects, and instances of registered classes.
+ * Repeated strings and lists of field names are written once.
  */
 import { isBytes } from '../checks/arguments.js';
 import { DecodeError, invariant } from '../errors.js';

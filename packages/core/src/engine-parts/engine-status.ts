@@ -33,7 +33,7 @@ export function sharedStatus(
 
 /**
  * Returns a suffix for the status `explanation` if the engine is blocked waiting for a `saved` or `applied` input.
- * Otherwise returns an empty string.
+ * Otherwise returns an empty string. A pending save is reported only after `saveTicksMax` ticks.
  */
 export function explainMissingInput(state: EngineState): string {
   const { outbox, emittedIndex, stalledSave, stalledTicks } = state;

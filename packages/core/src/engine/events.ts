@@ -90,12 +90,12 @@ export type EngineEvent =
   /** Entries at the start of the log were discarded. */
   | { readonly type: 'logDiscarded'; readonly through: LogPosition }
   /**
-   * This node stops taking part in the protocol, because its disk was rolled back to an older state or contradicts
+   * This node stops taking part in the protocol, because its disk has lost acknowledged data or contradicts
    * committed entries. If `isMisconfigured` is set, the cause is instead that the node's options contradict the log. In
    * that case, restart the node with corrected options.
    */
   | { readonly type: 'dataLossFound'; readonly reason: string; readonly isMisconfigured?: boolean }
-  /** This node started on a damaged storage. It has now received all entries that it may have lost, and votes again. */
+  /** This node started on a damaged storage. It now has all committed entries that it may have lost, and votes again. */
   | { readonly type: 'logRepaired'; readonly through: LogIndex }
   /**
    * The membership changed at the given index. A membership takes effect when its entry is in the log, committed or not

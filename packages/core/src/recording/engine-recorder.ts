@@ -58,7 +58,7 @@ export interface RecorderOptions<Message extends EngineMessage> {
 const blockBytes = 256 * 1024;
 /** Minimum interval between fingerprints, as a multiple of the time needed to compute one. */
 const checkPauseFactor = 400;
-/** Log size above which fingerprints are skipped, because computing one would take long enough to delay heartbeats. */
+/** Log size above which fingerprints are normally skipped, because computing one could delay heartbeats. */
 const checkedLogBytesMax = 8 * 1024 * 1024;
 
 /**

@@ -4,7 +4,7 @@
  * Both receive an abort signal that tells them to stop. The steps are:
  *
  * 1. Service registrations are removed, and the work of `lead` and `share` is told to stop. No new runs start. Current
- *    runs can use all of the client. This step lasts until they finish, or the time limit of `close` is near.
+ *    runs can still read and write. This step lasts until they finish, or the time limit of `close` is near.
  * 2. The signals of locks, sessions and unfinished runs are aborted. Watches end. Leases are still renewed.
  * 3. The work ends, and releases its locks. Then new writes are refused, and those in flight finish. Last, sessions are
  *    revoked, because the work and the writes may have used them.
@@ -22,8 +22,8 @@ export interface CloseOptions {
    * Runs are told to stop ahead of this limit, by a fifth of it (at least 0.5 and at most 5 seconds). After the limit,
    * the store gets another half second to confirm releases.
    *
-   * Default: no limit for runs and for the work of `lead` and `withLock`. The client's `timeoutMs` limits the wait for
-   * writes, and for the application to release the locks from `lock` and `tryLock`.
+   * Default: no limit for runs and for the work of `lead` and `withLock`. Without a `signal`, the client's `timeoutMs`
+   * limits the wait for writes, and for the application to release the locks from `lock` and `tryLock`.
    */
   readonly timeoutMs?: number | undefined;
   /** Ends the wait when aborted. Unfinished runs are told to stop at that moment, and get half a second to do so. */

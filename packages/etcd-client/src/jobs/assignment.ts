@@ -2,7 +2,7 @@
  * Assigns the parts of a job (see `client.share`) to processes, with the aims of Kafka's sticky assignor (KIP-54):
  * first an even distribution, then as few moves as possible. Every process computes the assignment from the same keys
  * in the store. Ties are broken by the order of the members, so that the number of parts assigned to each member does
- * not change while parts are moving.
+ * not change while parts are moving. It can still change if the members list different parts.
  */
 
 /** A process that takes part, with the parts that it can work on. */

@@ -11,7 +11,7 @@ export interface Jobs {
 
 /** A holder or a waiter. */
 export interface Contender {
-  /** The value of the contender's key, or the id of its lease if the value is empty. */
+  /** The value of the contender's key (up to 100 bytes), or the id of its lease if the value is empty. */
   readonly who: string;
   readonly token: number;
 }

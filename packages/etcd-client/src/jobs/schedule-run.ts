@@ -59,7 +59,7 @@ async function failureOf(
   } catch (error) {
     if (!stopping.aborted || !isInterruption(error, stopping)) return { error };
   }
-  // Work that returns after it was told to stop may be incomplete, so it counts as failed.
+  // Work that returns after `stopping` was aborted may be incomplete, so it counts as failed.
   return stopping.aborted ? { error: describeStop(stopping) } : undefined;
 }
 

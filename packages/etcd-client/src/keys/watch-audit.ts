@@ -19,7 +19,7 @@ export class WatchAudit {
   readonly #signal: AbortSignal;
   /** The watch has reported all changes through this revision, or there were none. */
   #revision: number;
-  /** Whether the last read found a change after `#revision`. */
+  /** Whether the last read found a change after `#revision`, or found that revision compacted. */
   #isBehind = false;
   #isReading = false;
 
@@ -39,7 +39,7 @@ export class WatchAudit {
 
   /**
    * Called periodically with the member that answered the last proof. Returns false if the watch has stalled: it still
-   * has not reported a change that the previous check found.
+   * has not reported a change that the previous check found. Compacted history counts as such a change.
    */
   check(provenMember: bigint): boolean {
     if (provenMember === this.member || this.isReaderBusy || this.#isReading) return true;

@@ -32,7 +32,7 @@ export interface ClientPortOptions {
   /** Addresses that serve only `/metrics`, `/health`, `/livez` and `/readyz`. */
   readonly metrics?: readonly ListenAddress[] | undefined;
   readonly security: ClientPortSecurity;
-  /** Whether the node must catch up after each start before REST routes serve its local state. Default `false`. */
+  /** Whether the node must catch up after each start before REST routes serve its keys or log. Default `false`. */
   readonly catchesUpFirst?: boolean | undefined;
   /** Data directory of an embedded node. The port serves the directory's id, so other processes can recognize it. */
   readonly directory?: string | undefined;
@@ -82,7 +82,10 @@ export class ClientPort {
   readonly #options: ClientPortOptions;
   readonly #simulated: ReturnType<SimulatePort> | undefined;
   #store: OpenStore | undefined;
-  /** Store requests wait for this promise instead of failing during a restart. Diagnostic requests do not wait. */
+  /**
+   * New gRPC connections wait for this promise instead of failing during a restart. So do clients' HTTP requests that
+   * arrive before the store is open. Diagnostic routes do not wait.
+   */
   readonly #started = deferred();
 
   /** @throws InvalidArgumentError when the process has too few file descriptors for the port. */

@@ -1,7 +1,7 @@
 /**
  * Keeps a majority of nodes running while all processes of an application shut down at once. A closing client needs the
  * store until the work under its locks has ended. A node therefore keeps running after its own client has closed, while
- * the client of another node is still closing.
+ * the client of another node is still closing. This wait has a time limit.
  */
 
 import type { CloseOptions } from '@synod/etcd-client';

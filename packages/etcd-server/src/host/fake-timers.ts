@@ -1,7 +1,7 @@
 /**
  * Clock and scheduling for `startEtcd`, which must work while a test uses the fake timers of Vitest, Jest or Sinon. The
- * nodes run on real time, as a separate server would. They answer a call before the next fake timer fires, so that
- * advancing the fake time does not make the call time out.
+ * nodes run on real time, as a separate server would. They normally answer a call before the next fake timer fires, so
+ * that advancing the fake time does not make the call time out.
  */
 import { performance } from 'node:perf_hooks';
 import { scheduler as eventLoop } from 'node:timers/promises';

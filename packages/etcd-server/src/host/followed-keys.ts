@@ -1,4 +1,7 @@
-/** Keeps a summary of each key under a prefix. Reads all keys once, in time slices, then only the changed keys. */
+/**
+ * Keeps a summary of each key under a prefix. Reads all keys in time slices, then only the changed keys. After a gap in
+ * the change feed, it reads all keys again.
+ */
 import type { Steps } from '@synod/core';
 import { isStepFull } from '@synod/node/internal/tasks';
 import { type Change, intervalOf, type KeyValue, keysWith, keyText } from '../kv/index.js';

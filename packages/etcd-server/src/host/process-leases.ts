@@ -3,7 +3,7 @@
  *
  * The lease ids begin with a prefix that is specific to the data directory. Only one node can use a directory at a
  * time. So when a node starts, existing leases with its prefix belong to a client that has ended, and the node revokes
- * them. The exception is a client that was closed while work still ran (see `leaveToExpire`). Its leases are left to
+ * them. The exception is a client that was closed while it held a lock (see `leaveToExpire`). Its leases are left to
  * expire normally, unless its process is known to have ended.
  */
 import { createHash } from 'node:crypto';
@@ -22,7 +22,7 @@ const revocationsMax = 500;
 const retryMs = 500;
 /**
  * Name of the mark (a small durable note in the storage) that `leaveToExpire` writes. Line 1 is a log index: leases
- * granted up to it are left to expire. Line 2 identifies their process, if they all belong to the same one.
+ * granted up to it are left to expire. Line 2 identifies their process, if all are known to belong to the same one.
  */
 const markName = 'leases-left';
 /**
@@ -40,7 +40,7 @@ export class ProcessLeases {
   revoking: Promise<void> | undefined;
   readonly #kv: ReplicatedKv;
   readonly #prefix: bigint;
-  /** Start of the id counter. Random, so that a delayed command of an earlier process does not affect a new lease. */
+  /** Start of the id counter. Random, so an earlier process's delayed command is unlikely to affect a new lease. */
   readonly #first: number;
   #count = 0;
   /** Leases of earlier clients that are left to expire; `undefined` until they are known. */
@@ -112,7 +112,7 @@ export class ProcessLeases {
     }
   }
 
-  /** Revokes a lease. Resolves after the first attempt, and retries in the background until the lease is gone. */
+  /** Revokes a lease. Resolves after the first attempt, and retries a failure in the background while the node runs. */
   async #revoke(id: bigint, ifIndex: number): Promise<void> {
     const { node, machine } = this.#kv;
     if (node.ended.aborted || machine.leaseIndex(id) !== ifIndex) return;

@@ -1,7 +1,7 @@
 /**
  * Implements `embedShared`: the processes of one machine share one node. The process that gets the client port and the
- * lock on the data directory runs the node, and another takes over when it stops. Every client connects through that
- * port, even in the process that runs the node, so its leases survive when the node moves to another process.
+ * lock on the data directory runs the node, and another takes over when it stops. `SharedStore.client` always uses
+ * that port, even in the process that runs the node, so its leases survive when the node moves to another process.
  */
 import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
@@ -56,7 +56,7 @@ export async function shareStore(
     const owner = await askPortOwner(host, port, options.directory, starting);
     starting?.throwIfAborted();
     // `nobody` twice in a row means that the port is free, yet `tryOpen` failed in between. So another process has
-    // locked the directory. Stop checking here; `takeTurns` below keeps trying.
+    // probably locked the directory. Stop checking here; `takeTurns` below keeps trying.
     if (owner === 'same directory' || (owner === 'nobody' && before === 'nobody')) break;
     if (owner === 'other' || performance.now() > endMs)
       throw new InvalidArgumentError(describeOtherOwner(options));

@@ -1,7 +1,7 @@
 /**
  * Limits the connections of an HTTP server. At the limit, it makes room by closing an unauthenticated connection or, if
  * there is none, the connection that has been idle longest. So unauthenticated clients cannot block others, and a new
- * connection never interrupts a request of an authenticated client.
+ * connection never interrupts a request on an authenticated connection.
  */
 import type { Socket } from 'node:net';
 import { AnonymousConnections, tcpOf } from '@synod/node/internal';

@@ -81,7 +81,8 @@ export abstract class KvQueries {
   }
 
   /**
-   * Runs a read-only transaction in steps. Commands that are applied between the steps do not affect the result.
+   * Runs a read-only transaction in steps. Commands that are applied between the steps do not affect the data that it
+   * reads. However, a compaction can cause a range with a `revision` to be refused.
    *
    * @param transaction - Compares, ranges and nested transactions.
    * @throws {@link CommandRefusedError} when it would be refused as a command.

@@ -20,7 +20,8 @@ export const kvLimits = {
   /**
    * Maximum number of keys in all ranges that one transaction reads. Without this limit, one small command could
    * exhaust the heap of every node. It does not apply to queries outside transactions.
-   * - The ranges of compares, range operations and deletions with `prevKv` are counted.
+   * - The ranges of compares, range operations and deletions with `prevKv` are counted. Single keys are not, nor are
+   *   `countOnly` ranges without a `revision`.
    * - A range operation counts as at most `limit` keys plus those that the transaction has deleted before it. This cap
    *   does not apply if it has sorting, filters or a `revision`.
    * - A key that the transaction puts can count once for each range operation that follows the put.

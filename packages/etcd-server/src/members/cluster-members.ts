@@ -54,8 +54,8 @@ export class ClusterMembers {
 
   /**
    * The cluster's unsigned 64-bit id, the same on all nodes. At first it depends only on the cluster's name, as in
-   * etcd. Each restore or recovery begins a new epoch (a new history of the cluster) and changes the id, so that
-   * clients can notice. It is 0 until a new node knows its epoch.
+   * etcd. A restore or recovery normally begins a new epoch (a new history of the cluster) and changes the id, so that
+   * clients can notice. It is 0 until a new node knows its epoch and that epoch has begun.
    */
   get clusterId(): bigint {
     const { cluster, epoch } = this.#node;

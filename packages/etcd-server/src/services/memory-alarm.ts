@@ -24,9 +24,9 @@ export class MemoryAlarm {
   /** Whether the previous tick ran a garbage collection. Its effect shows a tick later, as buffers are freed lazily. */
   #hasCollected = false;
   /**
-   * If an operator clears the alarm, it is raised again only when the store grows beyond this size. This allows one
-   * more write. The operator may need it to create a new revision, because deleted keys are fully freed only by a
-   * compaction at a revision after their deletion.
+   * If an operator clears the alarm, the same shortage raises it again only when the store grows beyond this size. This
+   * allows one more write. The operator may need it to create a new revision, because deleted keys are fully freed only
+   * by a compaction at a revision after their deletion.
    */
   #allowedBytes = 0;
   #pauseMs = pauseMs.first;

@@ -50,7 +50,7 @@ async function health(backend: Backend, query: URLSearchParams): Promise<HttpAns
   return json({ health: String(reason === ''), ...detail }, reason === '' ? 200 : 503);
 }
 
-/** Runs the checks in `names`, or only one of them if the path names it, as in `/readyz/non_learner`. */
+/** Runs the checks in `names` that the query does not exclude. A path such as `/readyz/non_learner` selects one. */
 async function probe(
   backend: Backend,
   names: readonly string[],

@@ -3,7 +3,7 @@ import type { Backend } from './backend.js';
 
 const intervalMs = 500;
 
-/** Returns a tick function that compacts a full store, and clears `NOSPACE` when there is space again. */
+/** Returns a tick function that clears `NOSPACE` when there is space again. It may compact the store to make space. */
 export function spaceRecovery(backend: Backend): (nowMs: number) => void {
   let nextMs = 0;
   return (nowMs) => {
@@ -27,6 +27,7 @@ async function recover(backend: Backend): Promise<void> {
   if (node.isLeader && machine.historyBytes > 0 && Number.isFinite(machine.historyLimit))
     await backend.compact();
   // Keep the alarm until there is room for the refused write, because its retry would raise the alarm again.
+  // Half of the quota always counts as enough room.
   const roomBytes = Math.max(backend.refusedBytes, settings.quotaBytes / 100);
   if (backend.exceedsQuota(Math.min(roomBytes, settings.quotaBytes / 2))) return;
   if (settings.memoryAlarm && node.platform.memory?.shortage()?.isExhausted) return;

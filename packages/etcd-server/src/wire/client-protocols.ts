@@ -57,7 +57,7 @@ export class ClientProtocols {
       requests: new BufferBudget(options.requestsBytesMax ?? memoryShare(1 / 16, 128 * mebibyte)),
       responses: new BufferBudget(options.responsesBytesMax ?? memoryShare(1 / 4, 512 * mebibyte)),
       anonymous: {
-        // Enough for a login request with the longest allowed user name.
+        // Enough for a login request with the longest allowed ASCII user name.
         messageBytesMax: 8 * 1024,
         requests: new BufferBudget(memoryShare(1 / 16, 64 * mebibyte)),
         responses: new BufferBudget(memoryShare(1 / 64, 16 * mebibyte)),

@@ -23,14 +23,14 @@ export interface Http2Options {
   readonly streamsMax?: number | undefined;
   /**
    * Memory for open HTTP/2 streams, in bytes. Default 512 MiB (about 120,000 calls), or an eighth of the memory limit
-   * if that is less.
+   * if that is less. A small heap limit also lowers the default.
    */
   readonly streamsBytesMax?: number | undefined;
   /** Called before each gRPC call. To refuse the call, throw an {@link RpcError}. */
   readonly authorize?:
     | ((headers: { readonly authorization: string | undefined }, socket: Socket) => void)
     | undefined;
-  /** Reports a stream that is refused before its call starts. `code` is for diagnostics, such as `UNSUPPORTED`. */
+  /** Reports a stream that is refused for an unknown method or for lack of memory. `code` is for diagnostics. */
   readonly onRefusal?: ((code: string, message: string, address?: string) => void) | undefined;
   /**
    * Whether `authorize` requires a token. If not, the server tries to authenticate each connection as soon as it is

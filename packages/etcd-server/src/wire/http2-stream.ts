@@ -81,7 +81,7 @@ export class Http2Stream {
     this.writableLength += bytes.length;
     this.#send();
     const waiting = this.#queue.at(-1);
-    // Copy a small buffer that stays queued. It is a slice of Node's buffer pool, and would keep the whole slab alive.
+    // Copy a small buffer that stays queued. It may be a slice of Node's buffer pool, which keeps a whole slab alive.
     if (waiting !== undefined && waiting.size < Buffer.poolSize)
       waiting.bytes = new Uint8Array(waiting.bytes);
     this.#needsDrain ||= this.writableLength >= highWaterBytes;

@@ -50,7 +50,7 @@ function* readValue(tokens: Tokens, depth: number): Steps<unknown> {
     const name = String(tokens.scalar());
     tokens.expect(':');
     const value = yield* readValue(tokens, depth + 1);
-    // Drop names that no message has. An attacker could choose numeric or very long names whose hashes collide.
+    // Drop names of an invalid form. An attacker could choose numeric or very long names whose hashes collide.
     if (/^[a-z]\w{0,63}$/i.test(name)) object[name] = value;
   }
   return object;

@@ -167,7 +167,10 @@ export function borrowCopy(bytes: Uint8Array): Buffer {
   return copy;
 }
 
-/** Puts a view's underlying buffer back into the pool, if it was borrowed. No part of it may be used afterwards. */
+/**
+ * Puts a view's underlying buffer back into the pool, if it was borrowed and the pool has room. No part of the buffer
+ * may be used afterwards.
+ */
 export function recycle({ buffer }: Uint8Array): void {
   if (!borrowed.delete(buffer) || spareBytes + buffer.byteLength > spareBytesMax) return;
   const unused = spares.get(buffer.byteLength) ?? [];

@@ -84,7 +84,7 @@ interface CallBudgets {
 export interface CallHost extends CallListeners, CallBudgets {
   /** The separate budgets for anonymous calls. */
   readonly anonymous: CallBudgets;
-  /** Why authentication failed, for an anonymous call. If the call exceeds a size or time limit, it gets this error. */
+  /** Why authentication failed, for an anonymous call. The call gets this error if, for example, it is too large. */
   readonly refusal?: RpcError;
   /** The streaming calls in progress. */
   readonly streams: Set<ServerCall>;

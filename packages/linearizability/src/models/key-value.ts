@@ -56,7 +56,7 @@ export interface KeyValueOptions {
 export function keyValue(options: KeyValueOptions = {}): Model<string | null, KeyValueInput, KeyValueOutput> {
   parseKnown(options, 'options', ['absent']);
   const text = (value: unknown) => (value === null ? 'nothing' : JSON.stringify(value));
-  // The cast is safe: all values in the inputs are strings, so every state is a string or `null`.
+  // The cast is safe: all values that the inputs write are strings, so every state is a string or `null`.
   const model = singleValue(options.absent ?? null, text) as Model<
     string | null,
     KeyValueInput,

@@ -1,8 +1,8 @@
 /**
  * Handles a diverged node: one whose state differs, or may differ, from that of the other nodes. The node refuses
- * calls, takes and sends no snapshots, and gives up the leadership, but it still votes. A mark (a durable flag in the
- * storage) keeps it diverged across restarts. The divergence ends when a comparison of the nodes' digests confirms the
- * state (see `state-check.ts`), or when a peer's snapshot has replaced the state.
+ * calls, takes and offers no snapshots, and tries to give up the leadership, but it still votes. A mark (a durable flag
+ * in the storage) keeps it diverged across restarts. The divergence ends when a comparison of the nodes' digests
+ * confirms the state (see `state-check.ts`), or when a peer's snapshot has replaced the state.
  */
 
 import { type EngineKind, type LogIndex, type NodeId, votersOf } from '@synod/core';
@@ -53,7 +53,7 @@ export class Divergence {
     this.#recoveredIndex = recoveredIndex;
   }
 
-  /** If the node was diverged before its restart, treats it as diverged until a comparison confirms its state. */
+  /** If the node was diverged before its restart, treats it as diverged until its state is confirmed or replaced. */
   recover(): void {
     const mark = this.#deps.marks.get(markName);
     if (mark === undefined) return;
@@ -103,7 +103,7 @@ export class Divergence {
     if (target !== undefined) driver.step({ type: 'transferLeadership', to: target.id });
   }
 
-  /** Marks this node as diverged and fails its pending calls. Resolves when the mark is stored. */
+  /** Marks this node as diverged and fails its reads and proposals. Resolves after the attempt to store the mark. */
   #begin(index: LogIndex): Promise<void> {
     const { id, engineKind, applied, digest, reads, proposals, taker, marks } = this.#deps;
     const awaitsComparison = this.needsComparison && digest !== undefined;

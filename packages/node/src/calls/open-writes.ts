@@ -40,7 +40,7 @@ export class OpenWrites {
     }
   }
 
-  /** Refuses new calls and waits for the open ones. Stops waiting at the time `endMs`, or when the node has ended. */
+  /** Refuses new calls (see `run` for the exception). Waits for open ones, at most until `endMs` or the node ends. */
   async drain(clock: Clock, endMs: number, ended: AbortSignal): Promise<void> {
     this.#refusal = new ClosedError(`node ${this.#id}`);
     while (this.#writes + this.#retries > 0 && clock.now() < endMs && !ended.aborted)

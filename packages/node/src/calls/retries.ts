@@ -41,7 +41,7 @@ export class Retries {
     this.#settled = new WorkQueue(scheduler);
   }
 
-  /** Repeats `attempt` while it fails with a temporary error that had no effect. Implements `ClusterNode.retry`. */
+  /** Repeats `attempt` after a temporary error without effect, unless `isLasting`. Implements `ClusterNode.retry`. */
   async run<Value>(
     attempt: (timeoutMs: number) => Promise<Value>,
     timeoutMs: number,

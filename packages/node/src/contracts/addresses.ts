@@ -57,8 +57,8 @@ export function memberFields({ peer, client }: NodeUrls): { address?: string; cl
 }
 
 /**
- * Checks the addresses of a node before they are written to the log. Every node passes the addresses in its log to its
- * transport, so an invalid one would keep all nodes from starting.
+ * Checks the addresses of a node before they are written to the log. Nodes pass addresses from the log to their
+ * transport, so an invalid one could keep all nodes from starting.
  */
 export function parseUrls(value: unknown, id: NodeId): NodeUrls {
   const { peer, client } = parseObject(hideCredentials(value) as NodeUrls, 'urls');

@@ -97,8 +97,8 @@ export type RuntimeEvent =
       readonly code?: DisconnectCode | undefined;
     }
   /**
-   * A peer has recorded this node's incarnation, the random id of its storage. So far `acceptances` peers have done so.
-   * `needed` of them are required before this node is admitted to the cluster.
+   * A peer has recorded this node's incarnation, the random id of its storage. So far `acceptances` voters have done
+   * so. `needed` of them are required before this node is admitted to the cluster.
    */
   | {
       readonly type: 'acceptedByPeer';
@@ -109,8 +109,8 @@ export type RuntimeEvent =
   /** This node has durably recorded its admission and takes part in consensus from now on. */
   | { readonly type: 'admitted' }
   /**
-   * This node has corrected its record of a peer's incarnation. The record was made while the peer ran on an empty
-   * disk, and the peer is now back on its original disk.
+   * This node has corrected its record of a peer's incarnation. Typically, the record was made while the peer ran on an
+   * empty disk, and the peer is now back on its original disk.
    */
   | { readonly type: 'incarnationCorrected'; readonly peer: NodeId }
   /** The list of voters in this node's configuration has not taken effect yet. Emitted when `reason` changes. */
@@ -128,7 +128,7 @@ export type RuntimeEvent =
 
 /**
  * `waiting` is emitted when the node has been waiting for some seconds, for example for a leader, and again whenever
- * the reason changes. `waitingEnded` follows when the wait is over.
+ * the reason changes in more than its digits. `waitingEnded` follows when the wait is over.
  */
 export type WaitingEvent = {
   /** Whether the node still waits. */

@@ -1,5 +1,5 @@
 /**
- * A node that detects that its disk has lost data stores a mark (a durable flag), and refuses to start from then on.
+ * A node that detects that its disk has lost data may store a mark (a durable flag), which keeps it from starting.
  * This file lets an operator remove the mark.
  */
 import { access } from 'node:fs/promises';

@@ -34,7 +34,7 @@ export interface Saves {
 
 /** Shortest time without progress that counts as a stall, in milliseconds. Allows for a slow disk or a busy machine. */
 const stallMsMin = 4000;
-/** Interval at which a new read barrier is requested as long as none completes, in milliseconds. */
+/** Interval at which read barriers are requested once none has completed for half of `#stallMs`, in milliseconds. */
 const probeAgainMs = 250;
 
 /** The progress of one node. */
@@ -44,7 +44,7 @@ export class ProgressWatch {
   /** Numbers of completed barriers and saves at the last tick. */
   readonly #seen = { barriers: 0, saves: 0 };
   /**
-   * Elapsed times in milliseconds:
+   * Elapsed times in milliseconds (see `tick` for the delays that do not count):
    * - `barrier`: since a read barrier last completed.
    * - `probe`: since this class last requested a barrier.
    * - `save`: how long saves have been pending without any of them completing.
@@ -58,7 +58,7 @@ export class ProgressWatch {
 
   /**
    * Whether clients should switch to another node. True if no read barrier has completed for `#stallMs`, or if this
-   * node's disk is too full for writes while the leader's disk has space.
+   * node's disk is too full for writes while the leader's disk has space. See `tick` for the delays that do not count.
    */
   get isBehind(): boolean {
     if (this.#deps.diskSpace.refusesWritesAlone) return true;

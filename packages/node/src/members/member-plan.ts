@@ -41,7 +41,7 @@ export interface MemberPlan {
  * Plans to add, change or replace a member. If the request is repeated after it was completed, the plan changes nothing.
  *
  * @throws InvalidArgumentError when a node would replace itself or no voter would remain, and a SynodError with the
- * code `NODE_NOT_FOUND` when the replaced node is not a member, unless the same request may already have replaced it.
+ * code `NODE_NOT_FOUND` when the replaced node is not a member. Repeating a request that made a voter does not throw.
  */
 export function planMember(current: Membership, update: MemberUpdate): MemberPlan {
   const { id, replaces } = update;

@@ -28,7 +28,7 @@ interface Entry {
   readonly address: string;
   readonly acceptedMs: number;
   readonly baseBytes: number;
-  /** When a request last began or ended on this connection. */
+  /** When this connection was set up, or a request last began or ended on it. */
   activeMs: number;
   /** Memory of its open requests. */
   heldBytes: number;
@@ -106,7 +106,7 @@ export class AnonymousConnections {
 
   /**
    * Closes the connection with the highest cost, which is its memory × its age × the memory of all connections from its
-   * address. New connections, small ones and those that do not share an attacker's address are thus closed last.
+   * address. New connections, small ones and those that do not share an attacker's address tend to be closed last.
    *
    * @returns Its TCP socket, or `undefined` if there is none.
    */

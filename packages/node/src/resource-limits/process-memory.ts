@@ -26,14 +26,14 @@ export function heapLimit(): number {
   const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ');
   const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
   // Prefer the flag, because the limit that V8 reports includes the young generation. Without the flag, the young
-  // generation adds less than a tenth, so V8's figure is close enough.
+  // generation normally adds less than a tenth, so V8's figure is close enough.
   return Number(given) * mebibyte || getHeapStatistics().heap_size_limit;
 }
 
 /**
  * Returns the size of a memory budget, in bytes: `share` times the usable memory, but at most `bytesMax`. The usable
  * memory is the memory limit or twice the heap limit, whichever is smaller. The factor is 2 because Node.js by default
- * gives the heap half of a container's memory.
+ * gives the heap half of a small container's memory.
  */
 export function memoryShare(share: number, bytesMax: number): number {
   // Bun's heap has no fixed limit.

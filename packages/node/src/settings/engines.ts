@@ -35,8 +35,8 @@ export interface EngineChoice<Message extends EngineMessage> {
 const loaded: { [Kind in EngineKind]?: EngineChoice<EngineMessage> } = {};
 
 /**
- * Loads and caches the code of an engine. Only the first call waits for real I/O, so a simulation makes that call
- * before it starts its virtual clock.
+ * Loads and caches the code of an engine. The first call for each engine waits for real I/O, so a simulation makes that
+ * call before it starts its virtual clock.
  *
  * @throws InvalidArgumentError when there is no such engine.
  */

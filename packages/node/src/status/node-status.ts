@@ -18,7 +18,7 @@ export interface NodeStatus {
   /**
    * Why the node is stalled; `undefined` if it is not. A node is stalled after four seconds (or two election timeouts,
    * if longer) in which it could not confirm a linearizable read, or in which its disk completed none of its pending
-   * writes. A full disk can also stall it.
+   * writes. A full disk can also stall it. Having no leader does not count as a stall.
    */
   readonly stall: string | undefined;
   /** Whether the node knows that its removal from the cluster is complete. */

@@ -2,8 +2,8 @@
 import type { StorageSpace } from '@synod/core';
 
 /**
- * The reserve is disk space that the storage sets aside for when the disk is full. Each kind of data is accepted only
- * while more than this fraction of the reserve is unused.
+ * The reserve is disk space that the storage sets aside for when the disk is full. A full disk accepts each kind of
+ * data only while more than this fraction of the reserve is unused.
  */
 const shares = { commandsThatFreeSpace: 1 / 4, entries: 1 / 8 } as const;
 

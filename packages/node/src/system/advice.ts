@@ -54,7 +54,7 @@ function adviceOn(error: SynodError, caller: NodeCaller): string | undefined {
   return undefined;
 }
 
-/** Replaces `DIR` in the error message of a damaged storage with the real path, which the storage does not know. */
+/** Replaces `DIR` in the storage's `recover-quorum` advice with the real path, which the storage does not know. */
 export function withDirectory(advice: string, directory: string): string {
   return advice.replace('recover-quorum --data DIR', () => `recover-quorum --data ${directory}`);
 }

@@ -33,8 +33,8 @@ export function failureOf(node: InternalNode<unknown>): Promise<never> {
 }
 
 /**
- * Extends an `IncarnationLostError` (the node's disk was wiped or replaced) with advice on how to join a replacement
- * node. Returns other errors unchanged.
+ * Turns an `IncarnationLostError` (the node's disk was wiped or replaced) into a `SynodError` with advice on how to
+ * join a replacement node. Returns other errors unchanged.
  */
 export function withAdviceOfNode(error: SynodError, node: InternalNode<unknown>): SynodError {
   if (!(error instanceof IncarnationLostError)) return error;

@@ -161,7 +161,7 @@ export class Scheduler {
   };
 }
 
-/** A queue of similar tasks. The scheduler treats it as a single task, so a long queue does not delay other work. */
+/** A queue of similar tasks. The scheduler treats it as a single task, so a long queue does not starve other work. */
 export class WorkQueue {
   /** The tasks that wait, oldest first. Only this class changes the list. */
   readonly waiting: (() => void)[] = [];

@@ -64,7 +64,7 @@ export class Slots {
   /** Slots whose entry is not part of any save yet. */
   #unsaved: LogIndex[] = [];
   #votedAgain = false;
-  /** Last slot with a vote for an adopted value. */
+  /** Upper bound of the slots with a vote for an adopted value. */
   #votedAgainThrough: LogIndex = 0;
   #discardThrough: LogPosition | undefined;
   #saves = 0;
@@ -262,8 +262,8 @@ export class Slots {
       const slot = this.#at(index);
       if (slot === undefined || this.#unsaved[waiting] === index) continue;
       const last = found[found.length - 1];
-      // A vote in the same ballot extends the previous range. If its value was not adopted, listing the vote is
-      // redundant but still correct.
+      // An adjacent vote in the same ballot extends the previous range. If its value was not adopted, listing the vote
+      // is redundant but still correct.
       if (last !== undefined && last.through === index - 1 && last.ballot === slot.ballot)
         found[found.length - 1] = { ...last, through: index };
       else if (slot.ballot !== slot.entry.term)

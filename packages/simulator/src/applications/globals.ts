@@ -153,7 +153,7 @@ function replaceTimers(globals: Globals): void {
     startTimer(host, delayMs, () => controller.abort(reason()));
     return controller.signal;
   });
-  // Make `nextTick` a simulated event. A real tick would run too late, after `World` has started its next event.
+  // Make `nextTick` a simulated event. A real tick could run too late, after `World` has started its next event.
   globals.replace(process, 'nextTick', ({ host }, run: Callback, ...args: unknown[]) => {
     host.later(0, () => run(...args));
   });
@@ -226,7 +226,7 @@ function replaceOutput(globals: Globals, world: World): void {
 }
 
 function forbidIo(globals: Globals): void {
-  // A node's diagnosis reads `/proc` and `/sys` several times a second. These reads fail with ENOENT, as on systems
+  // A node's diagnosis reads `/proc` and `/sys` periodically. These reads fail with ENOENT, as on systems
   // other than Linux, and the diagnosis then works without them.
   const noCounters = Object.assign(new Error('no such file'), { code: 'ENOENT' });
   const errorOf = (name: string, path: unknown) =>

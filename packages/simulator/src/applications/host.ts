@@ -40,7 +40,7 @@ export class Process {
   port: SimulatedPort | undefined;
   /** The address on which the process's node listens for its peers. */
   peerAddress: string | undefined;
-  /** When the process last got an error or a warning. */
+  /** When the process was last told of a problem, for example by an error or a warning. */
   toldMs = Number.NEGATIVE_INFINITY;
   /** The warnings that it got, oldest first. */
   readonly warnings: { readonly atMs: number; readonly message: string }[] = [];

@@ -30,8 +30,8 @@ const limitSlackMs = 1500;
 /** Time for which Synod suppresses repeats of a warning, in milliseconds. */
 const warningMs = 60_000;
 /**
- * Time for which a node may report ready although its read probes fail, in milliseconds. This is tolerated because the
- * node may have worked briefly between two probes.
+ * Time for which a node may report ready although its read probes have failed for `freshMs`, in milliseconds. This is
+ * tolerated because the node may have worked briefly between two probes.
  */
 const readyMs = 6000;
 /**

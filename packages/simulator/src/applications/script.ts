@@ -51,7 +51,10 @@ export type ApplicationFaultKind = (typeof applicationFaultKinds)[number];
 
 /** A fault of a script. */
 export interface ApplicationFault extends TimedFault<ApplicationFaultKind> {
-  /** The affected machine, by index or by its role when the fault begins: cluster leader or latest lock holder. */
+  /**
+   * The affected machine, by index or by its role when the fault begins: cluster leader or latest lock holder. If no
+   * suitable machine has the role, another one is chosen.
+   */
   readonly target: number | 'leader' | 'holder';
 }
 

@@ -34,7 +34,7 @@ export class StoreHistory {
     this.#world = world;
   }
 
-  /** The highest revision up to which any replica has compacted, at an operator's request or on a full disk. */
+  /** The highest revision up to which any replica has compacted, at an operator's request or automatically. */
   get compactedRevision(): number {
     return Math.max(0, ...this.#replicas.map(({ compactRevision }) => compactRevision));
   }

@@ -67,7 +67,7 @@ export class DeployChecks {
       if (isMisconfigured) world.fail('one cluster', `${id} is admitted on an empty disk`);
       this.admitted.add(id);
       const first = this.#first ?? identity;
-      // Nodes of one cluster share an id, the epoch. A founding member at first knows only the beginning of this id, so
+      // Nodes of one cluster share an id, the epoch. A node may at first know only the beginning of this id, so
       // two epochs match if one starts with the other.
       const [short = '', long = ''] = [first.epoch, identity.epoch].sort();
       this.#first = long === first.epoch ? first : identity;

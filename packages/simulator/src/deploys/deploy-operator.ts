@@ -63,7 +63,7 @@ export class DeployOperator {
     this.#cluster.world.log('', () => `round: ${kind}`);
     if (kind === 'manual' && voters.length > 1) return await this.#removeByHand();
     if (kind === 'wipe' && voters.length > 1) return await this.#wipe();
-    // Keep one current voter in every list, because a list of only empty nodes would found a second cluster.
+    // Keep one current voter in every list, because a list of only empty nodes could found a second cluster.
     const kept = pick(random, voters);
     const list = this.#drawList(kept);
     const order = this.#order(list);

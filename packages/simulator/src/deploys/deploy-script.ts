@@ -16,7 +16,7 @@ export type DeployFaultKind = (typeof deployFaultKinds)[number];
 export type DeployRoundKind =
   /** Deploys a new list to all nodes. */
   | 'deploy'
-  /** Like `deploy`, but one of the nodes being removed keeps running with the old list. */
+  /** Like `deploy`, but one of the nodes being removed keeps running with the old list. Needs at least three voters. */
   | 'stale'
   /** Like `deploy`, but the nodes being removed are stopped instead of restarted, which may stop a majority. */
   | 'hasty'
@@ -24,7 +24,7 @@ export type DeployRoundKind =
   | 'rollback'
   /** Deploys a new list to some nodes, and then a third one to all. */
   | 'correction'
-  /** Removes a voter with `members.remove`, and restarts the nodes with their unchanged list. */
+  /** Removes a voter with `members.remove`, and restarts the nodes with their unchanged list. Needs two voters. */
   | 'manual'
   /** Starts a voter on an empty disk for a while. */
   | 'wipe';

@@ -62,7 +62,7 @@ export class Reserve {
     const spareBytes = freeBytes - (this.snapshotBytes?.() ?? 0);
     this.lacksSnapshotSpace = spareBytes < 0;
     // Measure again when half of the spare space is used. That takes only `spareBytes / 4` of writes, because each byte
-    // needs space twice: in the log, and later in the snapshot.
+    // needs space twice: in the log, and later in the snapshot. The interval is clamped to `measureBytes`.
     this.#bytesUntilMeasuring = Math.min(Math.max(spareBytes / 4, measureBytes.min), measureBytes.max);
   }
 

@@ -8,7 +8,8 @@ import type { LogRecord } from '../log/batch.js';
  * - `whole`: all acknowledged data is there, and there is no torn write.
  * - `torn`: there is a torn write at the end of the log. It was never acknowledged, so nothing is lost: the node cuts
  *   it off when it starts.
- * - `corrupt`: acknowledged data is damaged or missing. The node refuses to start, unless its peers can repair it.
+ * - `corrupt`: acknowledged data is damaged or missing. The node normally refuses to start, unless its peers can
+ *   repair it.
  */
 export type WalVerdict = 'whole' | 'torn' | 'corrupt';
 
@@ -118,7 +119,7 @@ export interface InspectedLog {
   readonly entries?: { readonly first: LogPosition; readonly last: LogPosition; readonly count: number };
   /** Hard state of the engine; absent when none was saved. */
   readonly hardState?: Uint8Array;
-  /** Consensus engine that wrote the log, and its duration of leader leases. Absent when none was saved. */
+  /** Consensus engine that wrote the log, and the settings that it was written with. Absent when none was saved. */
   readonly identity?: LogIdentity;
 }
 

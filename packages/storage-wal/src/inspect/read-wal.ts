@@ -29,7 +29,7 @@ import type { InspectedIdentity } from './inspection.js';
 export interface WalContents {
   /** Identity of the node, and the incarnations (random ids) of its own storage and its peers' storages. */
   readonly identity: InspectedIdentity;
-  /** Description of the damage to the storage, if any. If it is set, `state` may lack acknowledged data. */
+  /** Set if `state` may lack acknowledged data because the storage was damaged. Describes the damage. */
   readonly damage: string | undefined;
   /** Durable notes that the node has recorded about its data, by name, such as `lost` or `diverged`. */
   readonly marks: ReadonlyMap<string, string>;

@@ -2,8 +2,8 @@
  * Encodes the changes of transactions for a log entry, as the list of tokens that `changes.ts` defines. The tokens
  * refer to a container (an object, map, set or array) by a number, which an `open` operation assigns.
  *
- * A large new value is written as a recipe: instructions to build it from data that is already in the state. This keeps
- * the entry small when a command filters a list, moves a subtree or spreads an object.
+ * A large new value can be written as a recipe: instructions to build it from data that is already in the state. This
+ * keeps the entry small when a command filters a list, moves a subtree or spreads an object.
  */
 import { operations, type Piece, type Recipe } from './changes.js';
 import {
@@ -112,7 +112,7 @@ export class ChangeWriter {
     const { tokens } = this;
     const { number, last, end } = opened;
     // If the container's last change also set this key to a number, overwrite that token. A counter that several
-    // commands increment is then written only once.
+    // commands increment is then written only once. Tokens before the last recipe must not be overwritten.
     if (setsNumber(change) && setsNumber(last) && last.key === change.key && end > this.#readTokens) {
       tokens[end - 1] = last.value = change.value;
       return;

@@ -3,8 +3,8 @@
  * the number of a container (an object, map, set or array), and the arguments. The root has the number 0.
  *
  * Two operations only read the state: `open` gives a container its number, and `build` prepares a new value. For each
- * command they come before the writes, so they see the state from before that command. The order of a container's keys
- * is not encoded: it results from the order of the writes.
+ * run of a handler they come before the writes, so they see the state from before that run. The order of a container's
+ * keys is not encoded: it results from the order of the writes.
  */
 import { DecodeError } from '@synod/core';
 import {

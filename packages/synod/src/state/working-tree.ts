@@ -120,7 +120,7 @@ export class Overlay extends MapLike {
     return this.#newest?.last === change;
   }
 
-  /** Returns the fewest changes that make the base equal this overlay. A key moves to the end by a delete and a set. */
+  /** Returns the net changes that make the base equal this overlay. A key moves to the end by a delete and a set. */
   changes(): KeyChange[] {
     const newest = this.#newest;
     if (!this.#all && newest?.last.type === 'set' && !newest.appended) return [newest.last];

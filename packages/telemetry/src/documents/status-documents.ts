@@ -53,7 +53,7 @@ export interface CertificateDocument {
 export interface NodeStatusDocument {
   /** The node. */
   readonly id: NodeId;
-  /** Hexadecimal member id, only with `synod etcd`. All other fields except `founders` refer to members by name. */
+  /** Hexadecimal member id, only with `synod etcd`. Other fields, except `founders`, normally use member names. */
   readonly memberId?: NodeId | undefined;
   /** The members, with their peer addresses and the URLs of their REST interfaces where known. */
   readonly members?:

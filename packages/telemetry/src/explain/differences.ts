@@ -6,8 +6,8 @@ import { factsOf } from './history.js';
 
 /**
  * Reports the values in which the nodes differ. Soon after a node has started, a different configuration probably means
- * that a deploy is in progress. It is therefore reported as a harmless `Note` instead of a fault, unless something else
- * is wrong too (`isTroubled`).
+ * that a deploy is in progress. It is therefore reported as a harmless `Note` instead of a fault, unless `isTroubled`
+ * is set, for example because requests fail.
  */
 export function differences(view: ClusterView, isTroubled: boolean): readonly (Symptom | Note)[] {
   const { reports, history } = view;

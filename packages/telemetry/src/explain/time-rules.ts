@@ -1,6 +1,7 @@
 /**
  * Reports where requests lose time, on which node, and since when. A "part" is something that a request waits for, such
- * as the event loop or the disk. A part has "grown" if its waits keep being too long (`Wait.growth`).
+ * as the event loop or the disk. A part has "grown" (`Wait.growth`) if its waits keep being too long, or if a recent
+ * wait was very long.
  */
 import type { Delay, Finding, Part, Wait } from '../documents/explain-documents.js';
 import { formatBytes, formatDuration, formatShare, limits } from '../signals/quantities.js';
@@ -39,7 +40,7 @@ const delays: Readonly<Record<Delay, readonly [fact: string, next: string]>> = {
 };
 
 /**
- * One disk write may wait several times for the event loop, so a slow event loop makes the disk look slow too. If both
+ * One disk write may wait several times for the event loop, so a slow event loop can make the disk look slow. If both
  * have grown, the disk is reported only if its waits are more than this many times as long. The same factor is used to
  * compare the other parts.
  */
@@ -92,7 +93,7 @@ export function grownParts(view: ClusterView, doCallersWait: boolean): readonly 
 
 /**
  * Returns each node's latest spike (a single long wait). If several parts have a spike at about the same time, it picks
- * the first in `order`, because the times of the later parts include that wait.
+ * the first in `order`, because the times of the later parts can include that wait.
  */
 export function spikesOf({ ports, reports }: ClusterView) {
   const order = ['eventLoop', 'threadPool', 'disk', 'apply', 'quorum', 'request'] as const;

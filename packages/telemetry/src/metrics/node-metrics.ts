@@ -35,7 +35,7 @@ export class NodeMetrics {
     this.#linkTo(peer).roundTrips.observe(durationMs);
   }
 
-  /** Returns the current values. `platform` is `undefined` while the node is starting. */
+  /** Returns the current values. `platform` is `undefined` until the observer is attached to the node. */
   values(
     { state, reason, storage, clients, certificates, signals }: NodeStatusDocument,
     platform: Platform | undefined,

@@ -113,7 +113,7 @@ export class ScenarioRun {
     this.#silent--;
   }
 
-  /** Creates the cluster. Prints nothing, because the engines only save their initial state at this point. */
+  /** Creates the cluster. Does not print what the engines do at startup, such as saving their initial state. */
   found(ids: readonly NodeId[], learners: readonly NodeId[], options: ReadonlyMap<string, string>): void {
     if (this.#cluster !== undefined)
       throw new ScenarioError('a scenario can have only one cluster directive');

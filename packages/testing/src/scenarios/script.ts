@@ -4,7 +4,7 @@
  */
 import { parseString } from '@synod/core/toolkit';
 
-/** A scenario is invalid, or one of its assertions (`claim` directives) is false. */
+/** A scenario is invalid or has failed, for example because an assertion (a `claim` directive) is false. */
 export class ScenarioError extends Error {
   /** Always `ScenarioError`. */
   override readonly name = 'ScenarioError';

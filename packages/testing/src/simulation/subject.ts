@@ -57,7 +57,7 @@ export interface CheckedEngine<Message extends EngineMessage> {
   /**
    * Whether the nodes that have durably stored an entry form a quorum. Default: a majority of each set of voters in the
    * membership. If your engine has other quorums, set `recovers: false` in its scripts. That skips the final liveness
-   * check, which keeps only a bare majority of the voters running.
+   * check, which normally keeps only a bare majority of the voters running.
    *
    * @param membership - The membership in effect at the index of the entry.
    * @param holds - Whether a node stores the entry.

@@ -243,7 +243,7 @@ export class PeerLink {
     this.#settings.onEvent({ type: 'retrying', peer: this.peer, reason, code, delayMs });
   }
 
-  /** Sets `lastFailure` after this node refused an unverified incoming connection that claimed to be this peer. */
+  /** May set `lastFailure` after this node refused an unverified incoming connection that claimed to be this peer. */
   noteRefused(remote: string, { reason }: HelloRefusal): void {
     if (this.dials || this.connection !== undefined) return;
     this.lastFailure = `refused a connection from ${remote}: ${reason}`;

@@ -5,8 +5,8 @@
  * The sender puts marks (requests for an acknowledgement) between its frames, and the peer confirms them with receipts.
  * The window is `windowBytesMin` plus the bytes that were confirmed recently: within one round-trip time plus 100 ms.
  * On a link with spare capacity, the window therefore grows with every round trip. On a saturated link, about 100 ms of
- * data wait in buffers. Adding a constant lets a small window grow relatively faster than a large one, so both
- * directions get a fair share, as in FAST TCP (Wei et al., IEEE/ACM ToN 14(6), 2006).
+ * data plus `windowBytesMin` wait in buffers. Adding a constant lets a small window grow relatively faster than a large
+ * one, so both directions get a fair share, as in FAST TCP (Wei et al., IEEE/ACM ToN 14(6), 2006).
  *
  * If the peer also sends data, its receipts queue behind that data, and arrive late and in bursts. Late receipts
  * suggest a longer round trip, and bursts suggest a faster link. Both errors would enlarge the window. The extra data
@@ -43,9 +43,9 @@ const unmarkedBytesMax = 128 * 1024;
 /** Time after which the round trip is measured anew, because the route may have become longer, in milliseconds. */
 const roundTripAgeMsMax = 10_000;
 /**
- * To measure the round trip, the sender first lets its own data drain. The result is discarded if it is below this
- * fraction of the round trip under load. Such a drop shows that the link is congested, so the result may still be
- * inflated by the queued data of other connections.
+ * To measure the round trip, the sender first lets its own data drain. The result cannot raise the estimate if it is
+ * below this fraction of the round trip under load. Such a drop shows that the link is congested, so the result may
+ * still be inflated by the queued data of other connections.
  */
 const steadyShare = 0.9;
 
@@ -66,7 +66,7 @@ export class SendWindow {
   #unmarkedBytes = 0;
   /** Estimated round-trip time without queueing. Any faster receipt lowers it, but only a measurement can raise it. */
   #roundTripMs = Number.POSITIVE_INFINITY;
-  /** Round-trip time under load: the shortest one seen since the sender last paused to let its data drain. */
+  /** Round-trip time under load: the shortest since the sender last paused to let its data drain; 0 if it never has. */
   #busyRoundTripMs = 0;
   /** Whether the peer is sending data too: one of its marks has arrived since the latest measurement began. */
   #isPeerSending = false;

@@ -14,7 +14,7 @@
  *
  * Kinds 1 to 3 keep this format in every version, so that two nodes can detect when they have no version in common.
  * Including the frame header and checksums, these frames are at most {@link handshakeFrameBytesMax} bytes long, because
- * their sender is not authenticated yet.
+ * their sender is not authenticated yet. `batch.ts` defines further kinds, for calls and flow control.
  */
 import {
   ByteReader,

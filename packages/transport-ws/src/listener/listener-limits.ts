@@ -68,8 +68,8 @@ const addressesMax = 4096;
 const trustedMax = 1024;
 
 /**
- * Rate limit for incoming connections, with one token bucket for each address and a shared one. The limit is checked as
- * soon as a TCP connection is accepted, before the connection uses further resources.
+ * Rate limit for incoming connections, with one token bucket for each address and a shared one. On the transport's own
+ * port, the limit is checked as soon as a TCP connection is accepted, before the connection uses further resources.
  *
  * Once a peer has connected from an address, that address bypasses the shared bucket, so that a flood from other
  * addresses cannot keep a peer from reconnecting.
@@ -135,6 +135,8 @@ function removeOldest(entries: Set<string> | Map<string, unknown>): void {
  * connection is accepted until it has sent a valid hello (the first handshake message) and, with a token, a valid
  * proof. The number and the lifetime of such connections are limited. When there are too many, the oldest is closed.
  * Idle clients therefore cannot lock out a peer, whose connection only has to survive until these messages arrive.
+ *
+ * On the application's server, a connection is counted only once it requests the transport's path.
  */
 export class PendingHandshakes {
   readonly #clock: Clock;

@@ -78,7 +78,7 @@ export function ChecksumsPart() {
 
 type NumberState = readonly [number, (value: number) => void];
 
-/** Shows the bytes in two rows: the sent bytes above, and the received bytes below. */
+/** Shows the bytes in pairs: the sent byte above, and the received byte below. */
 function Bytes(properties: { sent: Uint8Array; received: Uint8Array; state: NumberState }) {
   const {
     sent,

@@ -11,7 +11,7 @@ import { type Run, runScript } from './simulation.js';
 /** A simulated run of a script (timed writes and faults), and the position of the step that is shown. */
 export interface Scene extends Run {
   readonly position: number;
-  /** The guided lesson that produced the run, if any. It is cleared when the user changes the run. */
+  /** The guided lesson that produced the run, if any. It is cleared when the user adds or removes an action. */
   readonly lesson?: Lesson;
   readonly captions?: readonly Caption[];
 }

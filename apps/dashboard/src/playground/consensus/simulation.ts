@@ -265,8 +265,8 @@ function createEngine({ engine, hasTimeouts }: Setup, start: EngineStart): Conse
     // can be as short as `electionTicks`. A priority below the default of 10 lengthens that timeout, so the node gets
     // enough ticks.
     priority: 9,
-    // Send one entry per message. In the lesson on Figure 8 of the Raft paper, a follower must receive an old entry
-    // without also receiving the new leader's first entry.
+    // Make Raft send one entry per message. In the lesson on Figure 8 of the Raft paper, a follower must receive an old
+    // entry without also receiving the new leader's first entry.
     ...(engine === 'raft' ? { appendBytesMax: 1 } : {}),
   });
 }

@@ -23,7 +23,7 @@ export function applicationSimulation(options: RunOptions): Simulation {
     const create = script.product === 'store' ? storeApplication : machineApplication;
     const createApplication = (stage: Stage) => create(stage, library);
     const { NODE_ENV } = process.env;
-    // Only every tenth seed uses development mode, which is slow: a node checks its handlers and takes many snapshots.
+    // Every tenth seed uses development mode, in which a client does not warn about a job that is started twice.
     process.env.NODE_ENV = script.seed % 10 === 0 ? 'development' : 'production';
     try {
       return await runApplications(script, { engine, createApplication, ...kept });
@@ -57,7 +57,7 @@ export function applicationSimulation(options: RunOptions): Simulation {
 const loaded = new WeakSet<object>();
 
 /**
- * Returns the package `synod`, after preloading the code that `embed` and `open` import on demand. A run in virtual
+ * Returns the package `synod`, after preloading modules that `embed` and `open` import on demand. A run in virtual
  * time cannot wait for a module to load. Deliberately invalid calls of both functions trigger the imports.
  */
 export async function loadLibrary(planted: typeof synod | undefined): Promise<typeof synod> {

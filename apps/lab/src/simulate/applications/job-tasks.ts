@@ -76,7 +76,7 @@ export function scheduleTask(stage: Stage, writes: Writes, { ttlMs }: Habits): T
 
 /**
  * Keeps a run working for a while during a shutdown. Returns `false` if the shutdown aborts the run. Throws if the run
- * loses its lease, as docs/guide/cron-jobs.md requires of a job.
+ * loses its lease, as docs/guide/cron-jobs.md requires of a job that stops early.
  */
 async function finishSlowly(tasks: Tasks, { signal }: ScheduledRun): Promise<boolean> {
   await sleep(tasks.random.integer(0, 1500), undefined, { signal }).catch(() => undefined);

@@ -114,7 +114,7 @@ export function watchKeys(tasks: Tasks, client: Client): void {
 
 /**
  * Keeps a mirror (a local copy) of the keys. It must match the store at `mirror.revision`. If it lags behind by more
- * than `freshMs`, `isConnected` must be false.
+ * than `freshMs`, `isConnected` must be false. That time starts again after a pause of the process.
  */
 export function mirrorKeys(tasks: Tasks, client: Client): void {
   const { history } = tasks.stage.deployment;

@@ -8,7 +8,7 @@ import { type Habits, keepSession, leadJob, observeLeader, takeLocks, useRegistr
 import { type Task, Tasks } from './tasks.js';
 import { Writes } from './writes.js';
 
-/** Maximum time for `close` after the application's work has ended: 3 s to close the client, 4 s to close the node. */
+/** Time allowed for `close` after the application's work has ended: 3 s to close the client, 4 s to close the node. */
 const closingMsMax = 7000;
 
 /** Returns the application of one run. */
@@ -34,10 +34,10 @@ export function storeApplication(stage: Stage, { embed, connect }: typeof synod)
   };
 }
 
-/** Closes a store or a client. Usually waits for all running work, but sometimes uses a time limit of one second. */
+/** Closes a store or a client. Usually passes no time limit, but sometimes a limit of one second. */
 async function close({ stage, process, random }: Tasks, opened: Pick<synod.Client, 'close'>): Promise<void> {
   if (random.chance(0.8)) return await opened.close();
-  // When the time limit passes, the process stops renewing its locks. `changed` records this as a fault, so that the
+  // Soon after the time limit, the process stops renewing its locks. `changed` records this as a fault, so that the
   // simulator does not report the lost locks as a violation.
   setTimeout(() => stage.deployment.changed([process.host]), 1000);
   await stage.progress.call(process, 'close', { limitMs: 1000 + closingMsMax }, () =>

@@ -45,8 +45,8 @@ export class Tasks {
   }
 
   /**
-   * Registers a liveness condition: `what` must keep happening while the process can reach a majority. Call the
-   * returned function each time it happens. With `isShared`, it is enough that it happens in any process.
+   * Registers a liveness condition: `what` must keep happening while the process can reach a working majority. Call
+   * the returned function each time it happens. With `isShared`, it is enough that it happens in any process.
    */
   duty(what: string, isShared = false): () => void {
     return this.stage.progress.duty(this.process, what, isShared);

@@ -1,8 +1,8 @@
 /**
- * The servers in the model of a single-decree Paxos cluster, and their invariants. A server consists of the production
+ * The servers in the model of a single-decree Paxos cluster, and their invariants. A server includes the production
  * node, its disk, and its past votes and promises. The result of an input depends only on the server that receives it.
  * Some invariants come from Lamport's Voting specification (tlaplus/Examples, specifications/Paxos/Voting.tla) and
- * apply to all votes that were ever durable. The other invariants concern a single server.
+ * apply to all votes that were ever durable. Most other invariants concern a single server.
  */
 import type { Membership } from '@synod/core';
 import {

@@ -1,4 +1,4 @@
-/** Simulates deploys that change the `peers` option of real nodes, which run the key-value store with defaults. */
+/** Simulates deploys that change the `peers` option of real nodes, which run the key-value store. */
 import {
   type DeployScript,
   deployFaultKinds,

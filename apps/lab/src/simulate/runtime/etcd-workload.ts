@@ -89,7 +89,7 @@ export class EtcdWorkload extends StoreWorkload {
     const { random, nowMs } = client;
     const key = pick(random, keys);
     const value = `${++this.#written}`;
-    // Each error of a node has an `effect`, which says whether the write may have been applied. etcd's services would
+    // Each error of a node has an `effect`, which says whether the write may have been applied. etcd's services could
     // hide a wrong `effect`, so the type `submit` bypasses them and sends a put directly to the node.
     const type = pick(random, ['get', 'get', 'put', 'put', client.phase === 'healthy' ? 'put' : 'submit']);
     const input = type === 'get' ? ({ type, key } as const) : ({ type: 'put', key, value } as const);

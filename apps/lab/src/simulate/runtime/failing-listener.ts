@@ -3,7 +3,7 @@ import { openWal } from '@synod/storage-wal';
 
 const failure = new Error('an injected listener failure');
 
-// The injected exception makes every simulated log emit a process warning. Hide these warnings, and print all others.
+// The injected exception makes a simulated log emit a process warning. Hide these warnings, and print all others.
 for (const print of process.listeners('warning')) {
   process.off('warning', print);
   process.on('warning', (warning) => {

@@ -19,8 +19,8 @@ import { matchesFilter, withoutValue } from './range-query.js';
 const worthwhile = { keysMin: 256, leasesPerKeyMax: 4 };
 
 /**
- * Runs a query for the keys of a lock. The lookup by lease is used if the query lists one large range with `keysOnly`,
- * newest first. The result then contains only lock keys. Any other query runs normally.
+ * Runs a query for the keys of a lock. The lookup by lease is used if the query lists the current keys of one large
+ * range with `keysOnly`, newest first. The result then contains only lock keys. Any other query runs normally.
  *
  * Run this inside `keys.log.pinned`, so that a compaction cannot remove the revision that it reads.
  *

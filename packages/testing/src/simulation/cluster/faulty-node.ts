@@ -50,9 +50,9 @@ export class FaultyNode {
     if (node.state !== 'up') return;
     if (fault === 'crashLoop' && this.#random.chance(0.05)) node.stop('crashed');
     if (fault === 'lossyLinks') this.#cutSomeLinks();
-    // A leader with bad links stays leader as long as a quorum answers its heartbeats, even if it blocks progress. For
-    // example, it may reach a node whose disk hangs, but not a healthy node. This is a documented limitation, so the
-    // simulation stops that leader, as an operator would.
+    // A leader with bad links normally stays leader while a quorum answers its heartbeats, even if it blocks progress.
+    // For example, it may reach a node whose disk hangs, but not a healthy node. This is a documented limitation, so
+    // the simulation stops that leader, as an operator would.
     const hasBadLinks = fault === 'lossyLinks' || fault === 'partlyConnected';
     if (hasBadLinks && node.isLeader && ++this.#leadingTicks > leadingTicksMax) this.stop();
   }

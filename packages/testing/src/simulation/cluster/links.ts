@@ -1,7 +1,7 @@
 /**
  * The simulated network, which loses, duplicates, reorders, delays and damages frames. Each link has its own random
- * stream. With `conditions.inOrder`, a link preserves message order, like a single connection, except for the late
- * copies from `echo`. Without that setting, messages can overtake each other, as they can after a reconnect.
+ * stream. With `conditions.inOrder`, a link normally preserves message order, like a single connection. Late copies
+ * from `echo` are one exception. Without that setting, messages can overtake each other, as they can after a reconnect.
  */
 import type { Random } from '@synod/core';
 import { BytePool } from '@synod/core/toolkit';

@@ -353,7 +353,7 @@ export class SimulatedNode {
       this.#reported.apply(event);
     }
     // `endTurn` compares the reported membership with the log. Skip it while the engine has more to save, because an
-    // event may refer to entries that are only in the next write.
+    // event may refer to entries that are only in a later write.
     if (effects.hasMore !== true) this.#reported.endTurn();
     for (const message of effects.send) this.#send(message);
     if (save !== undefined) this.store.save(save, () => this.step({ type: 'saved', receipt: save.receipt }));
@@ -416,7 +416,7 @@ export class SimulatedNode {
 
   /**
    * Simulates a transfer, which takes time and can fail. The receiver stores the snapshot before its engine gets
-   * `message`.
+   * `message`, unless it already has this snapshot or a newer one.
    */
   #transferSnapshot(receiver: SimulatedNode, snapshot: StoredSnapshot, message: EngineMessage): void {
     const { links, coverage, queue } = this.#world;

@@ -1,7 +1,7 @@
 /**
- * The load of the recovery phase, which checks liveness at the end of a run: reads and a write at every tick. Some bugs
- * show only under constant load, such as a timer that never fires because each request resets it, or a follower that
- * cannot catch up while the log grows.
+ * The load of the recovery phase, which checks liveness at the end of a run: reads and up to one write per tick. Some
+ * bugs show only under constant load, such as a timer that never fires because each request resets it, or a follower
+ * that cannot catch up while the log grows.
  */
 import type { LogIndex, Random } from '@synod/core';
 import { pick } from '../drawing.js';

@@ -80,8 +80,8 @@ export function drawMembershipFaults(
 }
 
 /**
- * Draws a fault that can interrupt a membership change: between the joint entry and the final entry, or after the
- * commit but before the change is reported as complete.
+ * Draws a fault that can interrupt a membership change, for example between the joint entry and the final entry, or
+ * after the commit but before the change is reported as complete.
  */
 function drawMemberFault(random: Random, ids: NodesOfScript): PlainFault {
   const node: Target = pick(random, ['it', 'leader', 'leader']);
@@ -199,8 +199,8 @@ export function drawOldTerms(
 }
 
 /**
- * Draws a sequence in which a new leader must choose between conflicting entries (Paxos Made Simple §2.2, P2c; Raft
- * §5.4.1):
+ * Draws faults that can make a new leader choose between conflicting entries (Paxos Made Simple §2.2, P2c; Raft
+ * §5.4.1). The intended sequence is:
  *
  * 1. A leader is partitioned into a minority, and keeps accepting commands.
  * 2. Its successor commits other commands at the same indexes, but is cut off before any follower learns of the commit.
