@@ -95,7 +95,7 @@ export interface ClusterNode<Result> {
    * temporary errors, such as `OVERLOADED`, are not retried.
    *
    * @param attempt - Receives the time that is left, in milliseconds. Pass this time and your signal to the calls that
-   * it makes. If an attempt keeps running after the timeout or abort, `retry` rejects with the effect `unknown`. The
+   * it makes. If an attempt does not end soon after the timeout or abort, `retry` rejects with the effect `unknown`. The
    * whole function is repeated, so it must make at most one write, as its last step.
    * @param options - Time limit, by default five seconds plus two election timeouts, and signal.
    * @throws any error of `attempt` that is not retried; TimedOutError, which names the last failure; AbortedError;

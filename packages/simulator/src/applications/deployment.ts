@@ -122,7 +122,7 @@ export class Deployment {
     this.network.lose(host.id);
     const process = host.spawn();
     // Reset the connections at exit, unless the machine is cut off, as after a power loss. In that case the peers
-    // notice nothing until their heartbeats time out.
+    // notice nothing until their heartbeats time out or the process restarts.
     process.atExit.add(() => this.#isCutOff(host) || this.network.lose(host.id));
     host.later(0, () => {
       this.application(process).then(
