@@ -3,7 +3,7 @@ import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { methods } from '@synod/etcd-client/internal/wire';
 import { memoryPlatform } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ClientPort } from '../src/host/client-port.js';
 import { StoreHost } from '../src/host/store-host.js';
 import { StoreObserver } from '../src/host/store-observer.js';
@@ -73,7 +73,9 @@ async function open(program: 'node' | 'library') {
   onTestFinished(() => host.close());
   await host.port?.listen();
   const network = new MemoryNetwork({ cluster: 'test', defer: setImmediate });
-  await host.open({ platform: memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32))) });
+  const { node } = await host.open({
+    platform: memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32))),
+  });
   await host.publish('n1', []);
   const [endpoint = ''] = host.port?.urls ?? [];
   const authorization = `Bearer ${token}`;
@@ -96,7 +98,7 @@ async function open(program: 'node' | 'library') {
     root: await login('root'),
     operator: { authorization: `Bearer ${operatorToken}` },
   };
-  return { endpoint, callers };
+  return { endpoint, callers, node };
 }
 
 it('lists every route', () => {
@@ -125,6 +127,23 @@ it.each([
     }
     expect.soft(accepted.join(' '), target).toBe(expected[column]);
   }
+});
+
+it.each(['backup', 'alarms'])('a node catches up before it checks each request for /v1/%s', async (path) => {
+  const { endpoint, callers, node } = await open('node');
+  const statusOf = async () => {
+    const response = await fetch(`${endpoint}/v1/${path}`, { headers: callers.token });
+    await response.arrayBuffer();
+    return response.status;
+  };
+  await jsonClient({ endpoint }, callers.root)('auth/disable');
+  expect(await statusOf()).toBe(200);
+  // Like a follower that lags, the node learns only during its next read that authentication is enabled.
+  vi.spyOn(node, 'read').mockImplementationOnce(async (...given) => {
+    await jsonClient({ endpoint }, callers.token)('auth/enable');
+    return await node.read(...given);
+  });
+  expect(await statusOf()).toBe(401);
 });
 
 it("lists every call of etcd's API", () => {
