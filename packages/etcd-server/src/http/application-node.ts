@@ -106,6 +106,9 @@ export interface ApplicationNode {
    * member changes. The commands of the program `synod` and its dashboard work against it. Everything except `/v1/health`
    * and `/metrics` needs the token.
    *
+   * Mount it before body parsers such as `express.json()`. It refuses to set a key from a body that they have parsed,
+   * because the bytes that were sent are lost.
+   *
    * @throws InvalidArgumentError when an option is wrong.
    *
    * @example With Express.
