@@ -23,6 +23,19 @@ it('each schedule of each process warns within a minute, and only once', async (
   expect(warnings).toEqual(expected);
 });
 
+it('a new schedule does not delay the warning of another', async () => {
+  const client = open();
+  // The second schedule is already stored, because a write would make every schedule check the clock.
+  await (await client.schedule('other', everyMinute, note)).close();
+  await client.schedule('job', '@hourly', note);
+  await pass(1);
+  setBack(day);
+  await pass(50);
+  await client.schedule('other', everyMinute, note);
+  await pass(10);
+  expect(warnings).toEqual([ranAhead('other'), ranAhead()]);
+});
+
 it('small corrections add up', async () => {
   await open().schedule('job', everyMinute, note);
   for (let step = 0; step < 9; step++) {

@@ -1,6 +1,8 @@
-/** A revision with many changes, as the client of an embedded store sees it. */
+/** A revision with many changes, as the client sees it. */
+import { decode, prefixBytes } from '@synod/etcd-client/internal/wire';
 import { expect, test } from 'vitest';
 import { startEtcd } from '../src/index.js';
+import { relayedClient, started } from './support/clients.js';
 
 test('a watch joins the fragments of a revision', async () => {
   const etcd = await startEtcd({ requestBytesMax: 2048 });
@@ -17,4 +19,19 @@ test('a watch joins the fragments of a revision', async () => {
   } finally {
     await etcd.close();
   }
+});
+
+test('a watch gets fragments from Synod without the field that would ask etcd for them', async () => {
+  const fragments: unknown[] = [];
+  const client = relayedClient(await started({ requestBytesMax: 2048 }), ({ method, frame }, response) => {
+    if (method.method !== 'Watch') return response;
+    const isAsked = decode('WatchRequest', frame, prefixBytes).createRequest?.fragment;
+    fragments.push({ isAsked, isSent: decode('WatchResponse', response, prefixBytes).fragment });
+    return response;
+  });
+  const keys = client.keys('many/');
+  for (const key of 'abc') await keys.put(key.repeat(1200), 1);
+  await keys.clear();
+  for await (const { changes } of keys.watch({ from: 1 })) if (changes.length === 3) break;
+  expect(fragments).toContainEqual({ isAsked: false, isSent: true });
 });

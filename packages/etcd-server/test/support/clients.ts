@@ -3,6 +3,12 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
+import {
+  type Channel,
+  type ChannelRequest,
+  createClient,
+  openChannels,
+} from '@synod/etcd-client/internal/wire';
 import { onTestFinished } from 'vitest';
 import { type Etcd, type StartEtcdOptions, startEtcd } from '../../src/index.js';
 
@@ -17,6 +23,25 @@ export async function started(options?: StartEtcdOptions): Promise<Etcd> {
 export async function followerOf(etcd: Etcd) {
   const leader = await etcd.leader();
   return etcd.nodes.find((node) => node !== leader) ?? leader;
+}
+
+/** Returns a client whose responses pass through `relay`, which may replace them. */
+export function relayedClient(
+  { endpoint }: Etcd,
+  relay: (request: ChannelRequest, response: Buffer) => Buffer,
+) {
+  const relayed = (channel: Channel): Channel => ({
+    name: channel.name,
+    start: (sent, receiver) =>
+      channel.start(sent, {
+        onFrame: (frame) => receiver.onFrame(relay(sent, frame)),
+        onEnd: (...end) => receiver.onEnd(...end),
+      }),
+    close: () => channel.close(),
+  });
+  const client = createClient(openChannels(endpoint, undefined).map(relayed));
+  onTestFinished(() => client.close());
+  return client;
 }
 
 /** Returns a client of the JSON gateway. Errors are returned like responses. */
