@@ -1,6 +1,13 @@
 /** A store and clients with faults for each test of a file, under fake timers. */
 import type { Client, ScheduledRun } from '@synod/etcd-client';
-import { type Channel, Connection, createClient, RpcError, status } from '@synod/etcd-client/internal/wire';
+import {
+  type Channel,
+  Connection,
+  createClient,
+  type Receiver,
+  RpcError,
+  status,
+} from '@synod/etcd-client/internal/wire';
 import { afterEach, beforeEach, expect, vi } from 'vitest';
 import { directChannel } from '../src/host/direct-channel.js';
 import { deferInTests } from '../src/host/fake-timers.js';
@@ -36,6 +43,7 @@ afterEach(async () => {
 /** The faults of one client. `onWritten` is called when a transaction was applied, and returns whether its answer is lost. */
 export interface Link {
   isCut?: boolean;
+  watchLagMs?: number;
   onWritten?: (() => boolean) | undefined;
 }
 
@@ -47,13 +55,25 @@ export function channelOf(link: Link): Channel {
     deferInTests,
   );
   const start: Channel['start'] = (request, receiver) => {
-    const { onWritten } = link;
+    const { onWritten, watchLagMs } = link;
+    if (request.method.method === 'Watch' && watchLagMs)
+      return channel.start(request, delayed(receiver, watchLagMs));
     if (request.method.method !== 'Txn' || onWritten === undefined) return channel.start(request, receiver);
     link.onWritten = undefined;
     const onEnd = () => receiver.onEnd(new RpcError(status.unavailable, 'lost'));
     return channel.start(request, { onFrame: (frame) => onWritten() || receiver.onFrame(frame), onEnd });
   };
   return { ...channel, start };
+}
+
+function delayed(receiver: Receiver, ms: number): Receiver {
+  return {
+    onFrame(frame) {
+      setTimeout(() => receiver.onFrame(frame), ms);
+      return true;
+    },
+    onEnd: (...end) => void setTimeout(() => receiver.onEnd(...end), ms),
+  };
 }
 
 export function open(link: Link = {}): Client {

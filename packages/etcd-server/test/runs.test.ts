@@ -392,3 +392,14 @@ it.each(['trigger', 'pause', 'resume', 'remove'] as const)('%s refuses an unknow
   await expect(client.schedules[action]('typo')).rejects.toThrow('"typo" does not exist');
   expect(await client.keys('synod/schedules/').get('typo')).toBeUndefined();
 });
+
+it('a schedule is created again although the watch has not yet reported its removal', async () => {
+  await (await open().schedule('job', '@yearly', note)).close();
+  const client = open({ watchLagMs: 300 });
+  await Promise.all([client.schedule('other', '@yearly', note), pass(2)]);
+  await client.schedules.remove('job');
+  await Promise.all([client.schedule('job', '@yearly', note), pass(2)]);
+  await client.schedules.trigger('job');
+  await pass(2);
+  expect([starts.length, warnings]).toEqual([1, []]);
+});
