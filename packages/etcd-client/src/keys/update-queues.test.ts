@@ -5,7 +5,8 @@ import { UpdateQueues } from './update-queues.js';
 test.each([0, 1, 2, 3, 4, 5, 6])(
   'no queue is left if a waiter is aborted %i microtasks before its turn',
   async (microtasks) => {
-    const queues = new UpdateQueues();
+    const byKey = new Map();
+    const queues = new UpdateQueues(byKey);
     const controller = new AbortController();
     const leaveFirst = await queues.enter('k', controller.signal, 10_000);
     const second = Promise.allSettled([
@@ -13,9 +14,9 @@ test.each([0, 1, 2, 3, 4, 5, 6])(
     ]);
     controller.abort();
     for (let passed = 0; passed < microtasks; passed++) await undefined;
-    expect(queues.size).toBe(1);
+    expect(byKey.size).toBe(1);
     leaveFirst();
     await second;
-    expect(queues.size).toBe(0);
+    expect(byKey.size).toBe(0);
   },
 );

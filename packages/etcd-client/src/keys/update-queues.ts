@@ -3,8 +3,8 @@
  * so a client runs its updates of each key one at a time.
  */
 import { waitAtMost } from '../cancellation.js';
-import type { Connection } from '../connection/connection.js';
-import { abortError, EtcdError } from '../errors.js';
+import { perConnection } from '../connection/per-connection.js';
+import { abortError, EtcdError, hasCode } from '../errors.js';
 import { Semaphore } from '../semaphore.js';
 
 interface Queue {
@@ -18,21 +18,15 @@ interface Queue {
   leftMsMin: number;
 }
 
-const byConnection = new WeakMap<Connection, UpdateQueues>();
-
 /** The queues of one client, which all of its prefixes share. */
 export class UpdateQueues {
-  readonly #byKey = new Map<string, Queue>();
+  readonly #byKey: Map<string, Queue>;
 
-  static of(connection: Connection): UpdateQueues {
-    const queues = byConnection.get(connection) ?? new UpdateQueues();
-    byConnection.set(connection, queues);
-    return queues;
-  }
+  static readonly of = perConnection(() => new UpdateQueues(new Map()));
 
-  /** The number of keys that have an update in progress. */
-  get size(): number {
-    return this.#byKey.size;
+  /** @param byKey - Holds a queue for each key that has an update in progress. */
+  constructor(byKey: Map<string, Queue>) {
+    this.#byKey = byKey;
   }
 
   /**
@@ -51,7 +45,7 @@ export class UpdateQueues {
     const leftMs = endMs - performance.now();
     const isLate = leftMs < timeoutMs / 2;
     const leave = () => {
-      const hasTimedOut = signal.aborted && abortError(signal).code === 'TIMED_OUT';
+      const hasTimedOut = hasCode(signal.reason, 'TIMED_OUT');
       if (isLate && hasTimedOut) queue.leftMsMin = Math.max(queue.leftMsMin, 2 * leftMs);
       turn.release();
       if (turn.isUnused) this.#byKey.delete(key);

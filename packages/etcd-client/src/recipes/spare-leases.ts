@@ -6,6 +6,7 @@
 import { onAbort } from '@synod/core/toolkit';
 import { waitAtMost } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
+import { perConnection } from '../connection/per-connection.js';
 
 /** A lease as the store has granted it. */
 export interface Grant {
@@ -36,7 +37,6 @@ const sparesMax = 32;
  * which `client.close()` warns about unconfirmed releases, so spares do not cause that warning.
  */
 const closeWaitMs = 400;
-const byConnection = new WeakMap<Connection, SpareLeases>();
 
 /** The spare leases of one client. */
 export class SpareLeases {
@@ -51,11 +51,7 @@ export class SpareLeases {
     });
   }
 
-  static of(connection: Connection): SpareLeases {
-    const spares = byConnection.get(connection) ?? new SpareLeases(connection);
-    byConnection.set(connection, spares);
-    return spares;
-  }
+  static readonly of = perConnection((connection) => new SpareLeases(connection));
 
   /**
    * Records the release of a lock, and returns whether its lease is worth keeping. A spare that is never reused costs
