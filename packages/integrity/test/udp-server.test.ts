@@ -5,7 +5,7 @@ import { finished } from 'node:stream/promises';
 import { InvalidArgumentError } from '@synod/core';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { decodeHeartbeat, encodeHeartbeat, type Phase } from '../src/stream/heartbeat.js';
-import { type DeliveryStream, udpServer } from '../src/stream/index.js';
+import { type DeliveryStream, udpServer, udpStream } from '../src/stream/index.js';
 import { after, useVirtualTime, wait } from './stream-link.js';
 import { expectUploads, port, start } from './udp-network.js';
 
@@ -149,4 +149,22 @@ it('rejects invalid arguments before a client connects', () => {
   expect(() => start({} as never)).toThrow(InvalidArgumentError);
   for (const options of [null, { port }, { deadAfterMs: 1 }])
     expect(() => start(echo, options as never)).toThrow(InvalidArgumentError);
+});
+
+it('a client that waits for its server sends nothing to another host that connects from the same port', async () => {
+  const received: string[] = [];
+  const { network, socket, server, connect } = start(async (stream) => received.push(await text(stream)));
+  network.sockets.delete(`server:${port}`);
+  const sent = finished(connect('client').end('for the server'));
+  const otherSocket = network.bind('other');
+  const onMessage = vi.fn();
+  otherSocket.on('message', onMessage);
+  const other = udpStream(otherSocket, { host: 'client', port });
+  await wait(3000);
+  other.destroy();
+  expect(onMessage).not.toHaveBeenCalled();
+  network.sockets.set(`server:${port}`, socket);
+  expect(await after(20_000, sent)).toEqual([undefined]);
+  expect(received).toEqual(['for the server']);
+  await server.close();
 });
