@@ -28,6 +28,15 @@ function fits(
 describe('revisionKeyValue', () => {
   const put = { type: 'put', key, value: 'a' } as const;
 
+  it('lets the look-ahead keep an answer that reports the current revision, if it fits now', () => {
+    const mayFit = (input: RevisionKeyValueInput) =>
+      model.mayFitLater?.(after(put), input, { revision: 2 }, []);
+    expect(mayFit({ type: 'delete', key: 'missing' })).toBe(true);
+    expect(mayFit({ type: 'compareAndSet', key, expectedModRevision: 1, value: 'b' })).toBe(true);
+    expect(mayFit({ type: 'get', key })).toBe(true);
+    expect(mayFit(put)).toBe(false);
+  });
+
   it('counts changes from revision 1, and stores the last revision of each key', () => {
     const state = after(put, { ...put, key: 'l' });
     expect(state.revision).toBe(3);
