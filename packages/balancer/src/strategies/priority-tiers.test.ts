@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { Balancer } from '../balancer.js';
 import { EndpointHealth } from '../health/endpoint-health.js';
 import { PriorityTiers, tierLoads } from './priority-tiers.js';
+import { RingHash } from './ring-hash.js';
 import { RoundRobin } from './round-robin.js';
 
 const random = new Random(6);
@@ -138,4 +139,20 @@ describe('priority tiers', () => {
       'overprovisioning is 0.9: it must be a number from 1 to 100',
     );
   });
+});
+
+it('a key stays in one tier, and the keys are divided like the load', () => {
+  const { endpoints, mark } = groups([50, 100]);
+  const health = new EndpointHealth();
+  const tiers = new PriorityTiers({ random, strategy: () => new RingHash({ pointsPerWeight: 4 }) });
+  const balancer = new Balancer({ endpoints, health, strategy: tiers });
+  mark(health);
+  const owners = () =>
+    Array.from({ length: 1000 }, (_, key) => {
+      const pick = balancer.pick({ nowMs: 0, key: `user ${key}` });
+      return pick.type === 'none' ? expect.unreachable() : pick.endpoint.id;
+    });
+  const first = owners();
+  expect(owners()).toEqual(first);
+  expect(first.filter((id) => id.startsWith('0/')).length / first.length).toBeCloseTo(0.7, 1);
 });
