@@ -2,11 +2,13 @@
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { PassThrough } from 'node:stream';
 import { Agent, ProxyAgent, fetch as undiciFetch } from 'undici';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type BalancedFetchOptions, balancedFetch } from '../src/fetch/index.js';
 import { balance } from '../src/fetch/undici.js';
 import { EndpointHealth, RoundRobin } from '../src/index.js';
+import { fakeDns } from './fake-dns.js';
 import { startServers, status } from './servers.js';
 
 const path = '/secret?token=secret';
@@ -53,6 +55,13 @@ describe.each(['balancedFetch', 'the interceptor'])('with %s', (kind) => {
       });
     },
   );
+
+  it('an answer that is not HTTP counts against the server', async () => {
+    const { server, get, state } = await setUp();
+    server.handler = (request) => void request.socket.end('SSH-2.0-other\r\n');
+    await get();
+    expect(state()).toMatchObject({ failuresInARow: 1, reason: expect.stringContaining('invalid response') });
+  });
 
   it('an ejected server shows its latest cause, until it works again', async () => {
     const { server, get, state } = await setUp();
@@ -183,4 +192,24 @@ it('a tunnel that a proxy refuses is a failure, although undici reports an abort
   expect(client.balancer.status()).toMatchObject([
     { requests: { cancelled: 0, failure: 1 }, reason: expect.stringContaining('status 503 from the proxy') },
   ]);
+});
+
+it('an upload that fails while the interceptor waits for a lookup rejects with its error', async () => {
+  const [server = expect.unreachable()] = await startServers(1);
+  onTestFinished(() => server.stop());
+  fakeDns(() => ['127.0.0.1']);
+  let nowMs = 0;
+  const interceptor = balance([server.url.replace('127.0.0.1', 'api.test')], { nowMs: () => nowMs });
+  const agent = new Agent();
+  onTestFinished(() => agent.destroy());
+  const dispatcher = agent.compose(interceptor);
+  const request = { origin: 'http://service', path, method: 'PUT' };
+  await dispatcher.request(request).then(({ body }) => body.text());
+  nowMs += 60_000;
+  const body = new PassThrough();
+  const outcome = dispatcher.request({ ...request, body });
+  expect(interceptor.balancer.status(), 'while it waits').toMatchObject([{ inFlight: 0 }]);
+  body.destroy(new Error('no such file'));
+  await expect(outcome).rejects.toThrow('no such file');
+  expect(interceptor.balancer.status()).toMatchObject([{ inFlight: 0 }]);
 });

@@ -127,6 +127,9 @@ describe('hedging', () => {
 
   it.each([
     ['a POST', () => send({ method: 'POST' }, hedged())],
+    ['a POST with a key', () => send({ method: 'POST', headers: { 'idempotency-key': '1' } }, hedged())],
+    ['a PUT', () => send({ method: 'PUT' }, hedged())],
+    ['a DELETE', () => send({ method: 'DELETE' }, hedged())],
     ['a stream', () => send(upload(), hedged())],
     ['a request beyond its budget', () => send({}, hedged(noBudget()))],
     ['a request to the only server', () => send({}, hedged(), ['http://10.0.0.1'])],

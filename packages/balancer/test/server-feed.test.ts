@@ -40,6 +40,32 @@ it('ends the wait for the first set by the signal, after ten seconds, or with th
   await expect(ask()).rejects.toThrow('denied');
 });
 
+it('update supplies the first set, while the source is silent or after it has failed', async () => {
+  const failed = following();
+  failed.source.destroy(new Error('denied'));
+  await expect(failed.ask()).rejects.toThrow('denied');
+  failed.get.update(['http://fallback']);
+  expect(await failed.ask()).toBe('fallback');
+
+  const silent = following();
+  const waiting = silent.ask();
+  silent.get.update(['http://fallback']);
+  expect(await waiting).toBe('fallback');
+});
+
+it.each([
+  ['fails', new Error('no such file')],
+  ['is closed', undefined],
+])('an upload whose stream %s during the wait rejects, and is not left in flight', async (_, cause) => {
+  const { source, get } = following();
+  const body = new PassThrough();
+  const outcome = get('/', { method: 'PUT', body, duplex: 'half' });
+  await new Promise((resolve) => body.destroy(cause).on('close', resolve));
+  source.write(['http://a']);
+  await expect(outcome).rejects.toMatchObject({ name: 'TypeError', ...(cause && { cause }) });
+  expect(get.balancer.status()).toMatchObject([{ inFlight: 0 }]);
+});
+
 it('does not wait for the first set if the request is aborted already', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const failed = vi.fn();

@@ -22,9 +22,14 @@ export function describeError(error: unknown): string {
   const refusal = proxyStatusOf(error);
   if (refusal !== undefined) return `status ${refusal} from the proxy`;
   const code = codeOf(error);
-  if (code === undefined) return 'network error';
+  if (code === undefined) return isParserError(error) ? 'invalid response' : 'network error';
   const [, description = 'error'] = descriptions.find(([codes]) => codes.test(code)) ?? [];
   return `${description} (${code})`;
+}
+
+/** Returns whether an error or its cause reports a response that is not HTTP. Since undici 7, it has no code. */
+export function isParserError(error: unknown): boolean {
+  return [error, Object(error).cause].some((each) => each?.name === 'HTTPParserError');
 }
 
 /** Returns whether the reason of an abort is a time limit, such as that of `AbortSignal.timeout`. */
