@@ -28,6 +28,24 @@ describe('group commit', () => {
     await storage.close();
   });
 
+  it('loses nothing if the caller reuses its list of entries and its hard state', async () => {
+    const disk = newDrive();
+    const storage = await openOn(disk, { segmentBytesMax: 4096 });
+    const hardState = Uint8Array.of(7);
+    const voted = storage.save(writeOf([], { hardState }));
+    hardState.fill(0);
+    await voted;
+    for (let index = 1; index <= 20; index++) {
+      const entries = [entryOf(index, 1, index === 1 ? 4000 : 1000)];
+      const saved = storage.save(writeOf(entries));
+      entries.length = 0;
+      await saved;
+    }
+    await storage.close();
+    const recovered = (await openOn(disk)).recover();
+    expect([recovered.entries.length, recovered.hardState]).toEqual([20, Uint8Array.of(7)]);
+  });
+
   it('limits the size of a batch', async () => {
     const disk = newDrive();
     const storage = await openOn(disk, { batchBytesMax: 2000 });

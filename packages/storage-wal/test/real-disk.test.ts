@@ -19,7 +19,13 @@ import { killSubprocesses, needs, Subprocess, waitFor } from '@synod/testing/int
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { lockDirectory } from '../src/disk/directory-lock.js';
 import { WatchedDirectory } from '../src/disk/watched-directory.js';
-import { nodeFileSystem, openWalDirectory, StorageLockedError } from '../src/index.js';
+import {
+  inspectWal,
+  nodeFileSystem,
+  openWalDirectory,
+  readSalvageableWal,
+  StorageLockedError,
+} from '../src/index.js';
 import { readLogEnd } from '../src/log/log-end.js';
 import {
   entryOf,
@@ -44,6 +50,17 @@ afterEach(async () => {
 });
 
 describe('a storage on the real disk', () => {
+  it('can be inspected and salvaged after the directory of its log was deleted', async () => {
+    const storage = await openWalDirectory(directory, { reserveBytes: 0 });
+    await storage.save(writeOf([entryOf(1)]));
+    await storeSnapshot(storage, 1, Uint8Array.of(1));
+    await storage.close();
+    await rm(join(directory, 'wal'), { recursive: true });
+    const files = nodeFileSystem(directory);
+    expect(await inspectWal(files)).toMatchObject({ verdict: 'corrupt' });
+    expect(await readSalvageableWal(files)).toMatchObject({ state: { snapshot: { index: 1 } } });
+  });
+
   it('continues after entries of wrong types, and with a listener that rejects', async () => {
     const storage = await openWalDirectory(directory, {
       onEvent: (): unknown => Promise.reject(new Error('late')),
@@ -372,6 +389,19 @@ describe.each(['its thread', 'the pool'])(
       await storage.close();
       const end = await readLogEnd(nodeFileSystem(inside()), storage.incarnations.own);
       expect(end?.isClosed).not.toBe(true);
+    });
+
+    // The small entry leaves preallocated zeros at the end of the log, and the large one leaves none.
+    it.each([10, 200_000])("leaves a new owner's log alone when it closes after %i bytes", async (bytes) => {
+      const storage = await openWithOlderCopy();
+      await storage.save(writeOf([entryOf(3, 1, bytes)]));
+      await changes['the lock is taken over']?.();
+      await appendFile(log(), 'entries of the new owner');
+      const observe = async () => [(await stat(log())).size, await readFile(inside('log-end'), 'hex')];
+      const before = await observe();
+      const error = await rejectionOf(storage.close());
+      expect(await observe()).toEqual(before);
+      expect(error).toMatchObject({ code: 'STORAGE_FAILED' });
     });
 
     it('does not take its own deletions and truncations during a check for a loss', async () => {
