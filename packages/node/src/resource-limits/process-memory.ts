@@ -116,7 +116,7 @@ function meter(kind: string, limit: number, source: string, low: number, exhaust
  * Forces a garbage collection. Restores V8's flag `--expose-gc` afterwards, so that the application's contexts and
  * workers do not get a global `gc`.
  */
-function collectGarbage(): void {
+export function collectGarbage(): void {
   const isExposed = runInNewContext('typeof gc') === 'function';
   if (!isExposed) setFlagsFromString('--expose-gc');
   try {
