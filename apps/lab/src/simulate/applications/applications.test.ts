@@ -195,6 +195,11 @@ it("a user's job that ignores its token fails when its process is paused", async
 
 const quickScript = JSON.stringify(scriptOf('store', []));
 
+it.each([false, 'an invoice is missing'])("a user's check fails a run by returning %j", async (result) => {
+  const simulation = simulateApplication(() => undefined, { check: () => result, script: quickScript });
+  await expect(simulation).rejects.toThrow(`user check: check returned ${result}`);
+});
+
 it("a user's nightly job runs, each time for another night", async () => {
   const nights: string[] = [];
   const work = ({ scheduledAt }: synod.ScheduledRun) => nights.push(scheduledAt.toISOString());
