@@ -1,6 +1,6 @@
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { type CertificateEvent, CertificatesInUse } from './certificates-in-use.js';
+import { type CertificateEvent, CertificatesInUse, renewalMs } from './certificates-in-use.js';
 
 const dayMs = 86_400_000;
 const authority = createAuthority({ name: 'test', days: 3650 });
@@ -76,4 +76,15 @@ describe('the expiry of a certificate', () => {
     const [own, trusted] = expiry.certificates().map(({ expiresAtMs }) => (expiresAtMs - Date.now()) / dayMs);
     expect([Math.round(own ?? 0), Math.round(trusted ?? 0)]).toEqual([20, 90]);
   });
+});
+
+it('keeps the authority if its renewed file is truncated', async () => {
+  const cert = lasting(90);
+  const read = () => ({ cert, ca: authority.cert.slice(0, 200) });
+  const source = { files: [], versions: 'outdated', read };
+  const take = vi.fn();
+  expiry.follow('port for clients', { cert, ca: authority.cert, source }, take);
+  await vi.advanceTimersByTimeAsync(renewalMs);
+  expect(told).toMatchObject([{ type: 'certificateRefused' }]);
+  expect(take).not.toHaveBeenCalled();
 });

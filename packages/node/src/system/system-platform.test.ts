@@ -1,5 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -7,6 +8,7 @@ import { join } from 'node:path';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { renewalMs } from '../certificates/certificates-in-use.js';
 import { closePlatform, describeCluster, type InternalNodeOptions, openInternalNode } from '../internal.js';
 import { openSystemPlatform, type SystemPlatformOptions } from '../system.js';
 
@@ -126,6 +128,48 @@ describe('with certificates', () => {
     await expect(describeCluster(address, { tls })).rejects.toMatchObject(refusal);
     await expect(describeCluster(address, { tls, id: 'n1' })).rejects.toMatchObject(refusal);
     expect(await describeCluster(address, { tls, id: 'n2' })).toMatchObject({ cluster: 'test' });
+  });
+
+  it('a node sends no request without TLS', async () => {
+    await expect(describeCluster('ws://127.0.0.1:1', { tls: tlsOf('n2') })).rejects.toThrow('use wss://');
+  });
+
+  it('requests use the renewed certificate and authority', async () => {
+    const { address } = await start('n1', { tls: tlsOf('n1') });
+    const files = { key: join(root, 'key'), cert: join(root, 'cert'), ca: join(root, 'ca') };
+    const install = async (tls: typeof files) => {
+      for (const name of ['key', 'cert', 'ca'] as const) await writeFile(files[name], tls[name]);
+    };
+    const old = createAuthority({ name: 'the old authority', days: 1 });
+    await install({ ...tlsOf('n2', old), ca: old.cert });
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const platform = await platformOf('n2', { tls: files });
+    onTestFinished(() => closePlatform(platform));
+    await install(tlsOf('n2'));
+    await new Promise<void>((resolve) => {
+      platform.onEvent?.(({ type }) => type === 'certificateRenewed' && resolve());
+      vi.advanceTimersByTime(renewalMs);
+    });
+    const answer = await platform.network?.askToJoin(address, { type: 'describe', id: 'n2' });
+    expect(answer).toMatchObject({ cluster: 'test' });
+  });
+
+  it.each([
+    ['names a client', 'client', undefined],
+    ['is refused by acceptsCertificate', 'n1', () => false],
+  ])('a node sends no probe to a member whose certificate %s', async (_, name, acceptsCertificate) => {
+    const respond = vi.fn((_: IncomingMessage, response: ServerResponse) => response.end());
+    const server = createSecureServer(tlsOf(name), respond).listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const address = `wss://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const { node } = await start('n2', { tls: { ...tlsOf('n2'), acceptsCertificate } });
+    const ask = vi.spyOn(node.platform.network ?? expect.unreachable(), 'askToJoin');
+    await node.members.execute({ type: 'set', id: 'n1', urls: { peer: address } }, 20_000);
+    await expect.poll(() => ask, { timeout: 20_000 }).toHaveBeenCalled();
+    await expect(ask.mock.results[0]?.value).rejects.toThrow('does not name n1');
+    expect(respond).not.toHaveBeenCalled();
   });
 
   it('a node sends no request to a server of another authority', async () => {
