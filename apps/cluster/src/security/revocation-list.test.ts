@@ -8,6 +8,7 @@ import { createWebSocketTransport } from '@synod/transport-ws';
 import { createAuthority, issueCertificate, type KeyPair } from '@synod/transport-ws/certificates';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { reissue, revocationList } from '../../test/revocation.js';
+import { describePeer } from '../config/join-cluster.js';
 import { transportTls } from './peer-tls.js';
 import { followRevocationList } from './revocation-list.js';
 
@@ -54,11 +55,29 @@ describe.each([
   });
 });
 
+it('refuses concatenated lists in DER, of which only the first would apply', () => {
+  const lists = Buffer.concat([revocationList([unrelated]), revocationList([leaf.cert])]);
+  expect(() => policyOf(lists)).toThrow('more data follows the list');
+});
+
+it('keeps a new member from asking a revoked one for the cluster', async () => {
+  const server = new HttpServer([], {}, { tls: own });
+  onTestFinished(() => server.close(0));
+  const address = `wss://${host}:${await server.listen({ host, port: 0 })}`;
+  const ask = (revoked: string) => describePeer(address, { tls: own, policy: policyThatRevokes([revoked]) });
+  await expect(ask(own.cert)).rejects.toThrow('is revoked');
+  await expect(ask(unrelated)).rejects.toThrow('not that of a member');
+});
+
 function policyThatRevokes(certs: readonly string[]): TlsPolicy {
+  return policyOf(revocationList(certs));
+}
+
+function policyOf(list: Uint8Array): TlsPolicy {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'synod-revocation-'));
   onTestFinished(() => fs.rmSync(folder, { recursive: true }));
   const file = path.join(folder, 'crl');
-  fs.writeFileSync(file, revocationList(certs));
+  fs.writeFileSync(file, list);
   return { protocol: {}, refusalOf: followRevocationList(file, '--crl-file') };
 }
 

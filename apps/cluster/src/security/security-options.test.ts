@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
@@ -6,6 +7,7 @@ import { createAuthority, issueCertificate } from '@synod/transport-ws/certifica
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type FlagValues, formatFlags, readFlags, settingNames } from '../config/flags.js';
 import { readNodeOptions } from '../config/read-node-options.js';
+import { isValidForHost } from './peer-tls.js';
 import { readClientSecurity, type SecurityFlags } from './security-options.js';
 
 const authority = createAuthority({ name: 'test', days: 1 });
@@ -85,3 +87,17 @@ describe('the options of certificates and tokens', () => {
     expect(() => readClientSecurity({ key: file('key') })).toThrow('--cert and --key must be used together');
   });
 });
+
+it.each([
+  [['db1.example.org'], true],
+  [['*.example.org'], true],
+  [['db*.example.org'], false],
+  [[], false],
+])(
+  'a certificate with the DNS names %j is valid for the host in its common name: %s',
+  (dnsNames, isValid) => {
+    const host = 'db1.example.org';
+    const { cert } = issueCertificate(authority, { commonName: host, dnsNames, days: 1 });
+    expect(isValidForHost(new X509Certificate(cert), host)).toBe(isValid);
+  },
+);
