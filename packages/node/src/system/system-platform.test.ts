@@ -6,7 +6,7 @@ import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
-import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
+import { createAuthority, issueCertificate, type KeyPair } from '@synod/transport-ws/certificates';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { renewalMs } from '../certificates/certificates-in-use.js';
 import { closePlatform, describeCluster, type InternalNodeOptions, openInternalNode } from '../internal.js';
@@ -15,6 +15,11 @@ import { openSystemPlatform, type SystemPlatformOptions } from '../system.js';
 const root = await temporaryDirectory('node');
 afterAll(cleanUp);
 const token = 'a secret of the cluster';
+const machine = {
+  apply: () => {},
+  snapshot: () => [],
+  restore: () => ({ write: () => {}, finish: () => {} }),
+};
 let directories = 0;
 
 function platformOf(id: string, options: Partial<SystemPlatformOptions>) {
@@ -27,11 +32,6 @@ async function start(
   security: Partial<SystemPlatformOptions>,
   options?: Partial<InternalNodeOptions<void>>,
 ) {
-  const machine = {
-    apply: () => {},
-    snapshot: () => [],
-    restore: () => ({ write: () => {}, finish: () => {} }),
-  };
   const node = await openInternalNode({ id, machine, platform: await platformOf(id, security), ...options });
   onTestFinished(() => node.stop());
   await node.ready();
@@ -121,6 +121,15 @@ describe('with certificates', () => {
     ca: authority.cert,
   });
 
+  async function impostorWith(keys: KeyPair) {
+    const respond = vi.fn((_: IncomingMessage, response: ServerResponse) => response.end());
+    const server = createSecureServer(keys, respond).listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const address = `wss://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    return { address, respond };
+  }
+
   it('a member answers a node only under the name in its certificate', async () => {
     const { address } = await start('n1', { tls: tlsOf('n1') });
     const tls = tlsOf('n2');
@@ -159,11 +168,7 @@ describe('with certificates', () => {
     ['names a client', 'client', undefined],
     ['is refused by acceptsCertificate', 'n1', () => false],
   ])('a node sends no probe to a member whose certificate %s', async (_, name, acceptsCertificate) => {
-    const respond = vi.fn((_: IncomingMessage, response: ServerResponse) => response.end());
-    const server = createSecureServer(tlsOf(name), respond).listen(0, '127.0.0.1');
-    onTestFinished(() => void server.close());
-    await once(server, 'listening');
-    const address = `wss://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const { address, respond } = await impostorWith(tlsOf(name));
     const { node } = await start('n2', { tls: { ...tlsOf('n2'), acceptsCertificate } });
     const ask = vi.spyOn(node.platform.network ?? expect.unreachable(), 'askToJoin');
     await node.members.execute({ type: 'set', id: 'n1', urls: { peer: address } }, 20_000);
@@ -172,13 +177,23 @@ describe('with certificates', () => {
     expect(respond).not.toHaveBeenCalled();
   });
 
+  it('a node that looks for its cluster asks no peer whose certificate names a client', async () => {
+    const { address, respond } = await impostorWith(tlsOf('client'));
+    const platform = await platformOf('n2', { tls: tlsOf('n2') });
+    const ask = vi.spyOn(platform.network ?? expect.unreachable(), 'askToJoin');
+    const peers = { wantedVoters: ['n1', 'n2'], addresses: { n1: { peer: address } } };
+    const node = await openInternalNode({ id: 'n2', machine, platform, ...peers });
+    onTestFinished(() => node.stop());
+    await expect
+      .poll(() => ask.mock.calls.map(([, { type }]) => type), { timeout: 20_000 })
+      .toContain('describe');
+    await Promise.allSettled(ask.mock.results.map(({ value }) => value));
+    expect(respond).not.toHaveBeenCalled();
+  });
+
   it('a node sends no request to a server of another authority', async () => {
     const foreign = tlsOf('n1', createAuthority({ name: 'theirs', days: 1 }));
-    const respond = vi.fn((_: IncomingMessage, response: ServerResponse) => response.end());
-    const server = createSecureServer(foreign, respond).listen(0, '127.0.0.1');
-    onTestFinished(() => void server.close());
-    await once(server, 'listening');
-    const address = `wss://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const { address, respond } = await impostorWith(foreign);
     await expect(describeCluster(address, { tls: tlsOf('n2') })).rejects.toThrow(/certificate/);
     expect(respond).not.toHaveBeenCalled();
   });
