@@ -69,3 +69,8 @@ export function formatTerm(engine: string | undefined, term: number | undefined)
   if (term === undefined) return engine === 'paxos' ? 'ballot ?' : 'term ?';
   return engine === 'paxos' ? `ballot ${formatBallot(term)}` : `term ${formatCount(term)}`;
 }
+
+/** Rewrites plain numbers after the word "ballot" to the form `3.1` (Paxos round 3, started by the first member). */
+export function formatBallots(text: string): string {
+  return text.replace(/(?<=ballot )\d{4,}(?!\.?\d)/g, (ballot) => formatBallot(Number(ballot)));
+}

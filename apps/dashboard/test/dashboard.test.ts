@@ -543,6 +543,15 @@ describe('events', () => {
     const rows = await page.locator('.is-log tbody tr').allInnerTexts();
     expect(rows.map((row) => row.split(/\s/)[0])).toEqual(['128', '127']);
   });
+
+  it('show the ballots of a Paxos log', async () => {
+    const cluster = await fetch(`${url}v1/cluster`);
+    gateway.clusterText = (await cluster.text()).replaceAll('"raft"', '"paxos"');
+    gateway.entries.push({ index: 128, term: 1025, kind: 'command', summary: 'put "a" = "b"', timeMs: 2000 });
+    const page = await open();
+    await page.getByText('put "a" = "b"').waitFor();
+    expect(await page.locator('.is-log tr > :nth-child(2)').allTextContents()).toEqual(['ballot', '1.1']);
+  });
 });
 
 describe('a failing gateway', () => {

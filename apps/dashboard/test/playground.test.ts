@@ -73,6 +73,14 @@ it('opens on a running election with all nodes in view, unless motion is reduced
   expect(await play.count()).toBe(1);
 });
 
+it('stops playing while the user types a seed', async () => {
+  await open('#playground', 'no-preference');
+  const seed = page.getByLabel('seed');
+  await seed.fill('42');
+  await page.getByRole('button', { name: 'Play', exact: true }).waitFor();
+  expect(await seed.inputValue()).toBe('42');
+});
+
 it('leaves the focus on a pressed button that is disabled or moved', async () => {
   await open('#playground');
   await press('crash n1');

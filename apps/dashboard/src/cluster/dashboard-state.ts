@@ -59,7 +59,12 @@ export type DashboardAction =
   | { readonly type: 'clusterLost'; readonly problem: string }
   | { readonly type: 'streamOpened' }
   | { readonly type: 'streamLost' }
-  | { readonly type: 'eventArrived'; readonly event: EventDocument; readonly count?: number };
+  | {
+      readonly type: 'eventArrived';
+      readonly event: EventDocument;
+      readonly count?: number;
+      readonly first?: EventDocument;
+    };
 
 /** State before the first response. */
 export const initialState: DashboardState = {
@@ -95,7 +100,7 @@ export function reduce(state: DashboardState, action: DashboardAction): Dashboar
     case 'streamLost':
       return { ...state, streaming: false };
     case 'eventArrived':
-      return addEvent(state, action.event, action.count);
+      return addEvent(state, action.event, action.count, action.first);
   }
 }
 
@@ -126,7 +131,7 @@ function announce(last: string, before: ClusterDocument | undefined, after: Clus
   return sentences.length === 0 ? last : sentences.join(' ');
 }
 
-function addEvent(state: DashboardState, event: EventDocument, count = 1): DashboardState {
+function addEvent(state: DashboardState, event: EventDocument, count = 1, first = event): DashboardState {
   const sentence = describeEvent(event, state.cluster && engineOf(state.cluster));
   if (sentence === undefined) return state;
   const timeline = withEvent(
@@ -135,6 +140,7 @@ function addEvent(state: DashboardState, event: EventDocument, count = 1): Dashb
     event.gatewayTimeMs ?? event.timeMs,
     sentence,
     count,
+    first.gatewayTimeMs ?? first.timeMs,
   );
   return timeline === state.timeline ? state : { ...state, timeline };
 }

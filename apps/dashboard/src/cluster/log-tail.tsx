@@ -1,25 +1,15 @@
 /** Panel with the newest committed entries, newest first. */
 
+import type { EngineKind } from '@synod/core';
+import { formatBallot } from '@synod/paxos';
 import { type Columns, Panel, ScrollBox, Table } from '../components/containers.js';
 import { formatCount, formatTimeOfDay } from '../formatting.js';
-import { mayRead } from '../gateway/cluster-view.js';
+import { engineOf, mayRead } from '../gateway/cluster-view.js';
 import type { ClusterDocument, LogDocument, LogEntryDocument } from '../gateway/documents.js';
 import { read, usePolled } from '../gateway/polling.js';
 
 /** The timeout is short, because a request to a paused node blocks one of the browser's six connections per host. */
 const timeoutMs = 1000;
-
-const columns: Columns<LogEntryDocument> = {
-  index: ({ index }) => formatCount(index),
-  term: ({ term }) => term && formatCount(term),
-  entry: ({ kind, summary }) => (
-    <code title={summary}>
-      {kind !== 'command' && <span class="kind">{kind === 'noop' ? 'no-op' : kind}</span>}
-      {summary}
-    </code>
-  ),
-  time: ({ timeMs }) => formatTimeOfDay(timeMs),
-};
 
 /** Panel with the log of the leader, or else of any healthy node. */
 export function LogTailPanel({ cluster }: { readonly cluster: ClusterDocument }) {
@@ -28,6 +18,7 @@ export function LogTailPanel({ cluster }: { readonly cluster: ClusterDocument })
   const { body: log, problem } = usePolled<LogDocument>(url, async () =>
     node ? await read(url, timeoutMs) : {},
   );
+  const columns = columnsOf(engineOf(cluster));
   const state = problem === undefined ? 'applied' : 'last known';
   return (
     <Panel name="log" title="Committed log" note={log ? `${state} on ${log.node}` : 'not available'}>
@@ -36,4 +27,19 @@ export function LogTailPanel({ cluster }: { readonly cluster: ClusterDocument })
       </ScrollBox>
     </Panel>
   );
+}
+
+function columnsOf(engine: EngineKind | undefined): Columns<LogEntryDocument> {
+  const [termNoun, termNumber] = engine === 'paxos' ? ['ballot', formatBallot] : ['term', formatCount];
+  return {
+    index: ({ index }) => formatCount(index),
+    [termNoun]: ({ term }) => term && termNumber(term),
+    entry: ({ kind, summary }) => (
+      <code title={summary}>
+        {kind !== 'command' && <span class="kind">{kind === 'noop' ? 'no-op' : kind}</span>}
+        {summary}
+      </code>
+    ),
+    time: ({ timeMs }) => formatTimeOfDay(timeMs),
+  };
 }

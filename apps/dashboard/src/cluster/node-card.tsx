@@ -7,7 +7,7 @@ import type { EngineStatus, PeerProgress } from '@synod/core';
 import { Button } from '../components/button.js';
 import { ScrollBox } from '../components/containers.js';
 import { displayedStateOf, RoleMark, stateLabels } from '../components/marks.js';
-import { formatBytes, formatCount, formatDuration, formatTerm } from '../formatting.js';
+import { formatBallots, formatBytes, formatCount, formatDuration, formatTerm } from '../formatting.js';
 import { linkBetween } from '../gateway/cluster-view.js';
 import type { ClusterDocument, Finding, NodeViewDocument } from '../gateway/documents.js';
 import { type FaultControl, ProcessButton } from './fault-bar.js';
@@ -106,7 +106,8 @@ function explain(node: NodeViewDocument, findings: readonly Finding[]): string {
   const { state, replica, engine } = node.status ?? {};
   if (state !== 'running') return sentence(node.reason ?? 'it is not part of the cluster yet');
   // Prefer `replica.explanation`: it also covers problems outside of the consensus engine, such as a full disk.
-  return sentence(String(replica?.explanation ?? engine?.explanation ?? 'no details available'));
+  const explanation = String(replica?.explanation ?? engine?.explanation ?? 'no details available');
+  return sentence(formatBallots(explanation));
 }
 
 function sentence(words: string): string {

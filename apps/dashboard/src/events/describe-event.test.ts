@@ -21,6 +21,13 @@ describe('describeEvent', () => {
     expect(textOf('leaderChanged', { term: 5 })).toBe('has no leader in term 5');
   });
 
+  it('formats the ballots in a reason', () => {
+    const event = { type: 'termChanged', to: 1025, reason: 'n1 leads ballot 1025' };
+    expect(describeEvent({ node: 'n2', event }, 'paxos')?.text).toBe(
+      'moves to ballot 1.1: n1 leads ballot 1.1',
+    );
+  });
+
   it('distinguishes votes from pre-votes, and gives the reason of a refusal', () => {
     expect(
       textOf('voteAnswered', {

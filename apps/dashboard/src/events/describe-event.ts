@@ -6,7 +6,7 @@
  * Events that occur with every write have no description, because the log panel and the charts already show writes.
  */
 import type { EngineEvent, EngineKind, LogPosition } from '@synod/core';
-import { formatTerm } from '../formatting.js';
+import { formatBallots, formatTerm } from '../formatting.js';
 
 /** Topic of a description, by which the timeline can be filtered. */
 export type Topic = 'leadership' | 'elections' | 'snapshots' | 'log' | 'nodes';
@@ -189,8 +189,8 @@ function describeLeader({ leader }: EventOf<'leaderChanged'>, { node, term }: Co
 function sentenceOf(severity: Sentence['severity']) {
   return (topic: Topic, text: string, pluralVerb?: string): Sentence => ({
     topic,
-    text,
+    text: formatBallots(text),
     severity,
-    ...(pluralVerb !== undefined && { pluralText: text.replace(/^\w+/, pluralVerb) }),
+    ...(pluralVerb !== undefined && { pluralText: formatBallots(text).replace(/^\w+/, pluralVerb) }),
   });
 }

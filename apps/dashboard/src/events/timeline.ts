@@ -30,6 +30,7 @@ const repeatWithinMs = 90_000;
  * stream may send its newest events again after an interruption.
  *
  * @param items - The current timeline; not modified.
+ * @param count - Number of times that the event occurred, from `firstTimeMs` to `timeMs`.
  */
 export function withEvent(
   items: readonly TimelineItem[],
@@ -37,6 +38,7 @@ export function withEvent(
   timeMs: number,
   sentence: Sentence,
   count = 1,
+  firstTimeMs = timeMs,
 ): readonly TimelineItem[] {
   const same = items.filter(
     (item) => item.sentence.text === sentence.text && item.sentence.topic === sentence.topic,
@@ -58,7 +60,7 @@ export function withEvent(
     return insert(items, { ...repeated, timeMs, count: repeated.count + count }, repeated);
   const id = items.reduce((greatest, item) => Math.max(greatest, item.id), 0) + 1;
   const kind = sentence.text.replace(/\d+|:.*/g, '');
-  const added = { id, timeMs, firstTimeMs: timeMs, count, nodes: [node], sentence, kind };
+  const added = { id, timeMs, firstTimeMs, count, nodes: [node], sentence, kind };
   return insert(items, added, items.length < timelineItemsMax ? undefined : oldestOfCommonestKind(items));
 }
 

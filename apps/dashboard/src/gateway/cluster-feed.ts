@@ -87,6 +87,8 @@ export function followEvents(dispatch: Dispatch): () => void {
 export interface CountedEvent {
   readonly event: EventDocument;
   readonly count: number;
+  /** The first of these events. */
+  readonly first: EventDocument;
 }
 
 const typesMax = 100;
@@ -109,8 +111,9 @@ export class EventBatch {
     const key = `${sentence.about ?? event.node} ${sentence.text}`;
     // One report can stand for many events: a node combines some repeating events, and gives their count in `repeats`.
     const count = (events.get(key)?.count ?? 0) + Number(repeats ?? 1);
+    const first = events.get(key)?.first ?? event;
     events.delete(key);
-    this.#types.set(type, events.set(key, { event, count }));
+    this.#types.set(type, events.set(key, { event, count, first }));
     const [oldest = key] = events.keys();
     if (events.size > eventsPerTypeMax) events.delete(oldest);
   }

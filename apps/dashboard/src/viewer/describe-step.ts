@@ -1,8 +1,7 @@
 /** Describes a step in sentences. A sentence can cite the section of the Raft or Paxos paper that defines the rule. */
 import type { EngineEvent, EngineEventType, EngineKind } from '@synod/core';
-import { formatBallot } from '@synod/paxos';
 import { describeEvent } from '../events/describe-event.js';
-import { formatCount, formatTerm } from '../formatting.js';
+import { formatBallots, formatCount, formatTerm } from '../formatting.js';
 import { inWords, isHeartbeat, messageName } from './protocols.js';
 import type { Step } from './trace.js';
 
@@ -72,11 +71,6 @@ export function describeStep(step: Step, engine: EngineKind): readonly Explanati
 export function isHeartbeatStep({ events, notes, sent, received }: Step): boolean {
   if (events.length + notes.length > 0 || sent.length + received.length === 0) return false;
   return [...sent, ...received].every(({ message }) => isHeartbeat(message));
-}
-
-/** Rewrites plain numbers after the word "ballot" to the form `3.1` (Paxos round 3, started by the first member). */
-export function formatBallots(text: string): string {
-  return text.replace(/(?<=ballot )\d{4,}(?!\.?\d)/g, (ballot) => formatBallot(Number(ballot)));
 }
 
 function sourcesOf(event: EngineEvent, step: Step): Sources {

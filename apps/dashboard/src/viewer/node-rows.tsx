@@ -3,9 +3,8 @@ import type { NodeId } from '@synod/core';
 import { ordinalOf } from '@synod/paxos';
 import { Panel } from '../components/containers.js';
 import { RoleMark, stateLabels } from '../components/marks.js';
-import { formatCount, formatTerm } from '../formatting.js';
+import { formatBallots, formatCount, formatTerm } from '../formatting.js';
 import { describeEntry } from './describe-message.js';
-import { formatBallots } from './describe-step.js';
 import { protocols } from './protocols.js';
 import {
   type Field,
