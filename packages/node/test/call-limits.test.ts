@@ -1,7 +1,8 @@
 /** Every call checks its arguments and keeps to its time limit and signal, whichever path it takes. */
+import { SynodError } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { deferred } from '@synod/core/toolkit';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { CallOptions } from '../src/index.js';
 import type { InternalNode } from '../src/internal.js';
 import { engineNames } from './engines.js';
@@ -162,6 +163,33 @@ describe.each(engineNames)('%s', (engine) => {
       { status: 'fulfilled' },
     ]);
   });
+
+  it.each(['a save', 'background work'])(
+    'reports that %s of its storage fails while it closes',
+    async (work) => {
+      const world = new Nodes(engine);
+      const disk = deferred<never>();
+      const storage = new MemoryNodeStorage('1'.repeat(32));
+      if (work !== 'a save') Object.assign(storage, { failed: disk.promise });
+      const onCloseError = vi.fn();
+      const { node } = await world.start('n1', { founders: ['n1'], storage, onCloseError });
+      await world.ended(node.ready());
+      if (work === 'a save') {
+        const saving = deferred();
+        storage.save = () => {
+          saving.resolve();
+          return disk.promise;
+        };
+        node.submit(command).catch(() => undefined);
+        await world.ended(saving.promise);
+      }
+      const stopped = node.stop();
+      const error = new SynodError({ code: 'STORAGE_FAILED', message: 'EIO' });
+      disk.reject(error);
+      await world.ended(stopped);
+      expect(onCloseError.mock.calls).toEqual([[error]]);
+    },
+  );
 
   it('gives up closing on a disk that hangs, and closes when it answers', async () => {
     const world = new Nodes(engine);

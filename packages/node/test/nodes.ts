@@ -28,6 +28,7 @@ export class Nodes {
       readonly engineLimits?: EngineLimits;
       readonly counter?: Counter;
       readonly storage?: NodeStorage;
+      readonly onCloseError?: (error: Error) => void;
     } = {},
   ) {
     const position = this.storages.size + 1;

@@ -26,6 +26,8 @@ export class Lifecycle {
   leaseTicks: number;
   /** The error of all calls, once the node has ended. */
   endError: SynodError | undefined;
+  /** The first failure of the storage after the owner has stopped the node, such as that of a save in flight. */
+  lateStorageError: SynodError | undefined;
   readonly #failed = deferred<never>();
   readonly failed = this.#failed.promise;
   readonly #ending = new AbortController();
@@ -53,12 +55,13 @@ export class Lifecycle {
 
   /** Ends the node with a ReplicaFailedError. After any exception in the middle of a step, continuing would be unsafe. */
   fail(cause: unknown): void {
+    if (this.hasEnded) return this.#noteLateError(cause);
     this.failWith(ReplicaFailedError.of(cause));
   }
 
   /** Like `fail`, but if `cause` is a SynodError, such as a storage error, `failed` rejects with it unwrapped. */
   failWith(cause: unknown): void {
-    if (this.hasEnded) return;
+    if (this.hasEnded) return this.#noteLateError(cause);
     const error = isSynodError(cause) ? cause : ReplicaFailedError.of(cause);
     const ofCalls = error instanceof ReplicaFailedError ? error : ReplicaFailedError.of(error);
     this.state = 'failed';
@@ -71,6 +74,13 @@ export class Lifecycle {
   stop(error: ClosedError): void {
     this.state = 'closed';
     if (!this.hasEnded) this.#end(error, error);
+  }
+
+  #noteLateError(cause: unknown): void {
+    // A node that has failed has already reported why.
+    if (this.endError instanceof ReplicaFailedError) return;
+    if (isSynodError(cause) && ['STORAGE_FAILED', 'STORAGE_LOST'].includes(cause.code))
+      this.lateStorageError ??= cause;
   }
 
   #end(ofCalls: SynodError, reason: SynodError): void {
