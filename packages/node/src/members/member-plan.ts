@@ -6,9 +6,9 @@ import {
   type Membership,
   type NodeId,
   nextMembership,
+  nextOrdinal,
   SynodError,
 } from '@synod/core';
-import { nextOrdinal } from '@synod/core/toolkit';
 
 /** A request to add a member, to change a member's role or address, or to replace one member with another. */
 interface MemberUpdate {
