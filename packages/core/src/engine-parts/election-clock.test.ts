@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { noteLateVote, tickElectionClock } from './election-clock.js';
+import { doubleElectionBackoff, tickElectionClock } from './election-clock.js';
 import type { EngineState } from './engine-state.js';
 
 /** Returns the fields that the clock uses, for a candidate with a timeout of 10 ticks. */
@@ -37,7 +37,7 @@ describe('the wait before a campaign', () => {
   it('doubles once for each term with late votes, up to a limit, and is reset without them', () => {
     const state = candidate();
     const waits = [1, 1, 2, 3, 4, 5].map((term) => {
-      noteLateVote(state, term);
+      doubleElectionBackoff(state, term);
       return ticksUntilCampaign(state);
     });
     expect(waits.slice(0, 5)).toEqual([20, 20, 40, 80, 160]);
@@ -48,7 +48,7 @@ describe('the wait before a campaign', () => {
 
   it('ignores a late vote if another node has ended the campaign', () => {
     const state = candidate({ role: 'follower' });
-    noteLateVote(state, 1);
+    doubleElectionBackoff(state, 1);
     expect(ticksUntilCampaign(state)).toBe(10);
   });
 });

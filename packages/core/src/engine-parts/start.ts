@@ -8,6 +8,7 @@ import { InvalidArgumentError } from '../errors.js';
 import { logStart, type NodeId, parseNodeId } from '../ids.js';
 import type { Optional } from '../options.js';
 import { field } from './inputs.js';
+import { withoutProposal } from './requests.js';
 
 /** The founding members of a group, as a list of ids or as a complete `Membership`. */
 export type Founders =
@@ -86,5 +87,5 @@ function checkRecovered(recovered: RecoveredState): RecoveredState {
   field.entries(entries, 'recovered.entries');
   if (hardState !== undefined) field.bytes(hardState, 'recovered.hardState');
   if (snapshot !== undefined) field.snapshot(snapshot, 'recovered.snapshot');
-  return recovered;
+  return { ...recovered, entries: entries.map(withoutProposal) };
 }

@@ -1,6 +1,18 @@
-/** Cases in which the host (the code that runs the engine) fails to save or apply. The engine must stall safely. */
+/**
+ * Cases about the host, which is the code that runs the engine. If it fails to save or apply, the engine must stall
+ * safely. If it passes objects without encoding them, the engine must read only the fields that are meant for it.
+ */
+import { encodeUtf8 } from '@synod/core';
 import { assert } from '../stepped/contract-check.js';
-import { assertCommands, clusterOf, clusterWithLeader, type EngineCases, proposeAs } from './engine-trial.js';
+import {
+  assertCommands,
+  awaitLeader,
+  type Cluster,
+  clusterOf,
+  clusterWithLeader,
+  type EngineCases,
+  proposeAs,
+} from './engine-trial.js';
 
 /** Cases about lost saves, receipts (confirmations of saves) out of order, and entries that are not applied yet. */
 export const hostCases: EngineCases = {
@@ -105,4 +117,45 @@ export const hostCases: EngineCases = {
     follower.apply();
     assert(follower.reads.has(1), 'the read is returned once the entries are applied');
   },
+
+  "never returns another node's proposal number, even if messages are passed as objects": (engine) => {
+    const cluster = clusterWithLeader(engine);
+    cluster.isolate('n3');
+    proposeAs(cluster, 'n1', 7, 'x');
+    deliverObjects(cluster);
+    cluster.heal();
+    for (let ticks = 0; ticks < 20; ticks++) {
+      cluster.step('n1', { type: 'tick' });
+      deliverObjects(cluster);
+    }
+    assertCommands(cluster, ['x']);
+    for (const node of cluster.nodes.values())
+      assert((node.answered(7) !== undefined) === (node.id === 'n1'), 'only n1 returns its proposal number');
+  },
+
+  'never returns a proposal number of an earlier start, even if the storage has kept it': (engine) => {
+    const cluster = clusterWithLeader(engine, {}, { ids: ['n1'] });
+    const node = cluster.node('n1');
+    proposeAs(cluster, 'n1', 7, 'x');
+    for (const entry of node.applied) node.disk.entries.set(entry.index, entry);
+    cluster.restart('n1');
+    awaitLeader(cluster);
+    assertCommands(cluster, ['x']);
+    assert(node.answered(7) === undefined, 'a recovered entry has no proposal number');
+  },
+
+  'reads only the proposal number and the data of a command, and reads them at once': (engine) => {
+    const cluster = clusterWithLeader(engine);
+    const command = { proposal: 1, data: encodeUtf8('x'), kind: 'membership', index: 99, term: 99 };
+    cluster.node('n1').engine.step({ type: 'propose', commands: [command] });
+    command.data = encodeUtf8('reused');
+    cluster.tick(4);
+    assertCommands(cluster, ['x']);
+  },
 };
+
+/** Delivers messages until none are in flight, without the codec. */
+function deliverObjects(cluster: Cluster): void {
+  for (let message = cluster.network.shift(); message !== undefined; message = cluster.network.shift())
+    if (cluster.canDeliver(message)) cluster.step(message.to, { type: 'receive', message });
+}

@@ -1,8 +1,10 @@
 /** Cases about linearizable reads (Raft dissertation §6.4): none is stale, and each gets an answer or a refusal. */
 import type { NodeId, ReadMode } from '@synod/core';
 import { assert } from '../stepped/contract-check.js';
+import { DiskModel } from '../stepped/disk-model.js';
 import {
   type Cluster,
+  clusterOf,
   clusterWithLeader,
   deliverOnce,
   type EngineCases,
@@ -183,6 +185,52 @@ export const readCases: EngineCases = {
     }
   },
 
+  'holds no lease through a voter that would take its restart for its first start': (engine) => {
+    const cluster = clusterOf(engine, { lease });
+    const voter = cluster.node('n3');
+    cluster.isolate('n3');
+    cluster.elect('n1');
+    voter.disk = new DiskModel();
+    voter.autoSave = false;
+    cluster.restart('n3');
+    cluster.partition(['n1', 'n3']);
+    cluster.tick(12);
+    voter.autoSave = true;
+    cluster.restart('n3');
+    cluster.partition(['n2', 'n3']);
+    cluster.step('n2', { type: 'campaign' });
+    cluster.deliverAll();
+    assertNoRivalDuringLease(cluster);
+  },
+
+  'lets former voters elect no leader during the lease of the current voters': (engine) => {
+    const cluster = clusterWithLeader(engine, { lease }, { learners: ['n4'] });
+    cluster.change('n1', 'n1 n2 n4', 1);
+    // The old voters accept the change, but never learn that it is committed.
+    deliverOnce(cluster);
+    deliverOnce(cluster);
+    cluster.partition(['n1', 'n4'], ['n2', 'n3']);
+    for (let ticks = 0; ticks < 60; ticks++) {
+      cluster.tick();
+      assertNoRivalDuringLease(cluster);
+    }
+  },
+
+  'ignores a transfer request of an earlier term, whose sender may hold a new lease': (engine) => {
+    const cluster = clusterWithLeader(engine, { lease });
+    cluster.step('n1', { type: 'transferLeadership', to: 'n2' });
+    const delayed = cluster.network.splice(0);
+    cluster.partition();
+    cluster.tick(25);
+    cluster.partition(['n1', 'n2']);
+    cluster.elect('n1');
+    cluster.tick(4);
+    cluster.partition(['n2', 'n3']);
+    cluster.receive(delayed);
+    cluster.deliverAll();
+    assertNoRivalDuringLease(cluster);
+  },
+
   'counts the reads of followers towards pendingReadsMax, and refuses each once when it steps down': (
     engine,
   ) => {
@@ -222,4 +270,9 @@ function answersAlone(cluster: Cluster, mode: ReadMode): boolean {
   const context = reads.size + engine.status().pendingReads;
   read(cluster, 'n1', context, mode);
   return reads.has(context);
+}
+
+function assertNoRivalDuringLease(cluster: Cluster): void {
+  const rival = cluster.leaders().find((id) => id !== 'n1');
+  assert(rival === undefined || !answersAlone(cluster, 'lease'), `n1 has no lease while ${rival} leads`);
 }

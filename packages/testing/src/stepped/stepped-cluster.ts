@@ -209,6 +209,15 @@ export class SteppedCluster<Message extends EngineMessage> {
     this.cut('*', id);
   }
 
+  /** Restores all links, and then cuts those between nodes that have no group in common. Groups may overlap. */
+  partition(...groups: readonly (readonly NodeId[])[]): void {
+    this.heal();
+    for (const from of this.nodes.keys()) {
+      const reached = groups.filter((group) => group.includes(from)).flat();
+      for (const to of this.nodes.keys()) if (!reached.includes(to)) this.cut(from, to);
+    }
+  }
+
   /** Restores all links. */
   heal(): void {
     this.#cut = [];
