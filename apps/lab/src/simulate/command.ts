@@ -70,6 +70,12 @@ function readFlags(argv: readonly string[]): GivenFlags {
     .option('--node', "like --runtime, with etcd's keys and leases and the node's defaults")
     .option('--apps', 'simulates whole applications that use embed, connect and open; has its own --help')
     .option('--deploys', 'simulates real nodes whose lists of peers are changed node by node')
+    .addOption(
+      new Option(
+        '--short-leaders',
+        'simulates the engine alone, with short-lived leaders and few writes',
+      ).conflicts(['runtime', 'node', 'apps', 'deploys', 'faults', 'nodes']),
+    )
     .option('--explore', 'explores all states of single-decree Paxos instead; has its own --help')
     .option(
       '--engine <name>',
@@ -108,7 +114,7 @@ function readFlags(argv: readonly string[]): GivenFlags {
       )
       .option('--log <file>', 'runs --script or the first seed, and logs all events to a file')
       .option('--record <file>', 'runs --script or the first seed, and records it for synod replay');
-  else if (isDeploys)
+  else if (isDeploys || argv.includes('--short-leaders'))
     program.option('--log <file>', 'runs --script or the first seed, and logs all events to a file');
   else if (isRuntime)
     program

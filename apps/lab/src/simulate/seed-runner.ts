@@ -21,6 +21,7 @@ import { deploySimulation } from './runtime/deploy-simulation.js';
 import { nodeBugs } from './runtime/node-bugs.js';
 import { runtimeBugs } from './runtime/runtime-bugs.js';
 import { runtimeSimulation } from './runtime/runtime-simulation.js';
+import { shortLeaderSimulation } from './short-leaders/short-leader-simulation.js';
 import type { Parts, RunOptions, RunResult, Simulation } from './simulation.js';
 
 /** Options of a batch, named like the flags of `npm run sim`, whose help describes them. */
@@ -63,7 +64,7 @@ export async function runBatch(options: BatchOptions): Promise<number> {
     console.log(failureLines(explanation, verbose).join('\n'));
     console.log('repeat the reduced script, or the complete seed:');
     console.log(
-      `  ${commandFor(options, {})}${options.runtime || options.node || options.apps || options.deploys ? ' --log run.log' : ''} --script ${file}`,
+      `  ${commandFor(options, {})}${options.runtime || options.node || options.apps || options.deploys || options.shortLeaders ? ' --log run.log' : ''} --script ${file}`,
     );
     const { ticks, duration, nodes, faults, misconfigured, product } = options;
     console.log(
@@ -80,6 +81,7 @@ export async function runBatch(options: BatchOptions): Promise<number> {
 
 /** Returns the simulation that the options select. */
 export function simulationFor(options: RunOptions): Simulation {
+  if (options.shortLeaders) return shortLeaderSimulation(options);
   if (options.deploys) return deploySimulation(options);
   if (options.apps) return applicationSimulation(options);
   return options.runtime || options.node ? runtimeSimulation(options) : engineSimulation(options);
@@ -134,7 +136,7 @@ async function runOnWorkers(
 
 /** Returns an `npm run sim` command line that selects the same simulation, with the flags in `further` added. */
 function commandFor(
-  { runtime, node, apps, deploys, engine, transport, bug }: BatchOptions,
+  { runtime, node, apps, deploys, shortLeaders, engine, transport, bug }: BatchOptions,
   further: object,
 ): string {
   const flags = Object.entries({
@@ -142,6 +144,7 @@ function commandFor(
     node,
     apps,
     deploys,
+    'short-leaders': shortLeaders,
     engine,
     transport,
     bug,

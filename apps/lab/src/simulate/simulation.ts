@@ -25,6 +25,7 @@ export interface RunOptions {
   readonly node?: boolean;
   readonly apps?: boolean;
   readonly deploys?: boolean;
+  readonly shortLeaders?: boolean;
   readonly product?: 'store' | 'machine';
   readonly engine: EngineName;
   readonly nodes?: number;

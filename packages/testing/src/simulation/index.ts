@@ -11,6 +11,7 @@
  */
 export type { EngineStep } from '@synod/core/recording';
 export { InspectedMachine, type InspectionParts, stateDigest } from './checks/inspected-machine.js';
+export { SteppedChecks } from './checks/stepped-checks.js';
 export { type InvariantName, SimulationViolation } from './checks/violation.js';
 export { ClusterRecorder } from './cluster-recorder.js';
 export { Coverage, expectedSituations } from './coverage.js';

@@ -116,7 +116,7 @@ export function pageIntroduction(
 
 Each row is a known bug that was put into the ${runtime || node || apps || deploys ? 'code' : 'engine'} to test whether the simulator finds it. *Seeds* is the number of
 seeds that were tried, starting at 1, until the bug violated a [rule](../../../../../docs/guide/how-synod-is-tested.md#rules). A violation counts only if
-it disappears when the same seed is run without the bug. For a few bugs, the runs have only the kinds of faults that reveal them. The last
+it disappears when the same seed is run without the bug. For a few bugs, the runs have only the kinds of faults that reveal them, or short-lived leaders. The last
 column gives the size of the smallest run found that still shows the bug.
 
 ${found.length} of ${results.length} bugs were found, the slowest after ${slowest.toFixed(1)} s of processor time.
