@@ -29,6 +29,17 @@ describe('a simulated drive', () => {
     expect([...left].sort()).toEqual(['', '00', '002222', '22', '222222']);
   });
 
+  it('copies a Buffer that the caller reuses', async () => {
+    const drive = await driveWithLog(1);
+    const file = await drive.boot().open('log', 'existing');
+    const record = Buffer.alloc(3);
+    await file.write([record.fill(2)], 0);
+    await file.write([record.fill(3)], 3);
+    await file.dataSync();
+    drive.crash();
+    expect(drive.bytesOf('log')).toEqual(Uint8Array.of(2, 2, 2, 3, 3, 3));
+  });
+
   it('overwrites in place on a full disk, also after a crash that restored deleted files', async () => {
     const drive = await driveWithLog(1);
     const file = await drive.boot().open('log', 'existing');
