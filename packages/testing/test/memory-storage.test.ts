@@ -3,7 +3,7 @@
  * the suite must find.
  */
 
-import type { DurableWrite, NodeStorage } from '@synod/core';
+import { createMembership, type DurableWrite, type NodeStorage, type SnapshotMeta } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
 import { type StorageDisk, storageCases } from '../src/conformance/index.js';
@@ -49,6 +49,16 @@ function withMistake(mistake: Mistake): StorageDisk {
   };
 }
 
+function withSwappedBlocks(bytes: Uint8Array) {
+  const swapped = new Uint8Array(bytes);
+  if (bytes.length >= 8192) swapped.copyWithin(0, 4096, 8192).set(bytes.subarray(0, 4096), 4096);
+  return swapped;
+}
+
+function withOnlyIds(meta: SnapshotMeta): SnapshotMeta {
+  return { ...meta, membership: createMembership(meta.membership.members.map(({ id }) => id)) };
+}
+
 const mistakes: readonly (readonly [what: string, mistake: Mistake])[] = [
   [
     'resolves a save before it is durable',
@@ -61,6 +71,58 @@ const mistakes: readonly (readonly [what: string, mistake: Mistake])[] = [
   ['loses the hard state', (inner) => ({ save: ({ hardState, ...write }) => inner.save(write) })],
   ['does not truncate', (inner) => ({ save: ({ truncateFrom, ...write }) => inner.save(write) })],
   ['does not discard', (inner) => ({ save: ({ discardThrough, ...write }) => inner.save(write) })],
+  [
+    'stores only the ids of members',
+    (inner) => ({ beginSnapshot: (meta) => inner.beginSnapshot(withOnlyIds(meta)) }),
+  ],
+  [
+    'gives the reader of a snapshot only the ids of members',
+    (inner) => ({
+      async openSnapshot() {
+        const reader = await inner.openSnapshot();
+        return reader && { ...reader, meta: withOnlyIds(reader.meta) };
+      },
+    }),
+  ],
+  [
+    'swaps two blocks of a snapshot',
+    (inner) => ({
+      async openSnapshot() {
+        const reader = await inner.openSnapshot();
+        return reader && { ...reader, read: (...range) => reader.read(...range).then(withSwappedBlocks) };
+      },
+    }),
+  ],
+  [
+    'swaps two blocks of a long entry',
+    (inner) => ({
+      save(write) {
+        const entries = write.entries.map((entry) => ({ ...entry, data: withSwappedBlocks(entry.data) }));
+        return inner.save({ ...write, entries });
+      },
+    }),
+  ],
+  [
+    'sorts the numbers of the chunks of a snapshot as text',
+    (inner) => ({
+      async beginSnapshot(meta) {
+        const writer = await inner.beginSnapshot(meta);
+        const chunks: { name: string; bytes: Uint8Array }[] = [];
+        return {
+          write(chunk) {
+            chunks.push({ name: String(chunks.length), bytes: new Uint8Array(chunk) });
+            return writer.write(new Uint8Array(0));
+          },
+          async commit() {
+            chunks.sort((left, right) => (left.name < right.name ? -1 : 1));
+            for (const { bytes } of chunks) await writer.write(bytes);
+            return await writer.commit();
+          },
+          abort: () => writer.abort(),
+        };
+      },
+    }),
+  ],
   [
     'splits a write',
     (inner) => ({

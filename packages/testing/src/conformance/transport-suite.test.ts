@@ -111,6 +111,19 @@ const bugs: readonly [string, TransportUnderTest][] = [
       send: (to, payload, lane) => inner.send(to, payload.subarray(0, 60_000), lane),
     })),
   ],
+  [
+    'swaps two fragments of long payloads',
+    memory(
+      undefined,
+      hearing((handler) => ({
+        onPayload: (from, payload) => {
+          const swapped = new Uint8Array(payload);
+          if (payload.length >= 8192) swapped.copyWithin(0, 4096, 8192).set(payload.subarray(0, 4096), 4096);
+          handler.onPayload(from, swapped);
+        },
+      })),
+    ),
+  ],
   ['has one lane', memory((inner) => ({ send: (to, payload) => inner.send(to, payload, 'snapshot') }))],
   [
     'has no limit',
