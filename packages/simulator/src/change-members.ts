@@ -150,10 +150,12 @@ async function request(
         .call(({ node }) => run(node.members))
         .catch(codeOf);
       world.log('', () => `OPERATOR gets ${JSON.stringify(outcome)}`);
+      // Faults can cause many kinds of refusal. A request that is refused forever violates the rule `members`.
       if (typeof outcome === 'string') continue;
       const voters = outcome.filter(({ role }) => role === 'voter').map(({ id }) => id);
       checkVoters(cluster, operator.own, 'returned', voters);
       const committed = cluster.committedMembership();
+      // The nodes of a concurrent change are checked when that change ends.
       const settled = cluster.nodes.filter(
         (node) => operator.own.includes(node) || !cluster.changing.has(node),
       );

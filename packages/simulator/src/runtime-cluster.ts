@@ -138,6 +138,7 @@ export class RuntimeCluster implements Surroundings {
         const outcome = target.call(({ node, machine }) => run(node, machine), timeoutMs);
         if (this.phase === 'healthy')
           outcome.catch((error: unknown) => {
+            // Calls may fail at the one node that `disturb` stops. A stop of any other node fails the run by itself.
             if (target.state === 'up' && !(error instanceof NoAnswerError))
               this.world.fail('smooth failover', `a call at ${id} failed: ${String(error)}`);
           });

@@ -165,7 +165,8 @@ export class RuntimeNode {
     };
     const closed = isGraceful ? running.close({ drain }) : Promise.all([running.stop(), drain()]);
     await this.#unlessEnded(closed).catch((error: unknown) => {
-      if (!machine.disk.mayFail) throw error;
+      // After a failed sync, `close` may report that error. The next start shows whether data was lost.
+      if (!machine.disk.errors.wereMet) throw error;
     });
     if (process === machine.process) await this.#checkAnswered(open);
     if (process === machine.process) this.crash();
@@ -232,6 +233,7 @@ export class RuntimeNode {
   #unlessEnded(work: Promise<unknown>): Promise<unknown> {
     const { process } = this.machine;
     const outcome = work.catch((error: unknown) => {
+      // A real process that has ended runs no more code, so nobody could observe its rejection.
       if (process === this.machine.process) throw error;
     });
     return Promise.race([outcome, new Promise<void>((resolve) => this.#atEnd.add(resolve))]);
@@ -248,6 +250,7 @@ export class RuntimeNode {
   async #checkAnswered(open: OpenNode): Promise<void> {
     const { process } = this.machine;
     await this.#unlessEnded(this.#callsEnd(open));
+    // If a fault has ended the process meanwhile, its calls cannot settle. Their callers get `NoAnswerError`.
     if (open.calls === 0 || process !== this.machine.process) return;
     const message = `close() left ${open.calls} calls pending on ${this.id}`;
     this.#cluster.world.fail('calls settle', message);
@@ -266,10 +269,14 @@ export class RuntimeNode {
     // For `join`, prefer a member that is up, as an operator would.
     const working = others.filter(({ state }) => state === 'up');
     const asked = working.length > 0 ? working : others;
-    const { limits, snapshotEntries, snapshotBytes } = drawReplicaOptions(random, options);
+    const { limits, snapshotEntries, snapshotBytes } = drawReplicaOptions(random, options, subject);
     const { stateMachine, opened } = this.#createMachine();
     const first = { index: 0, members: founders.map((each) => ({ id: each, address: firstAddress(each) })) };
     const ticks = { tickMs, electionTicks: timing.electionTicks, heartbeatTicks: timing.heartbeatTicks };
+    const onEvent = (event: NodeEvent) => {
+      stateMachine.onEvent(event);
+      this.#onEvent(event);
+    };
     const node = await (subject.openNode ?? openInternalNode)({
       id,
       platform,
@@ -277,8 +284,8 @@ export class RuntimeNode {
       founders: wrong.founders ?? founders,
       snapshotEntries,
       retainedEntries: pick(random, [5, 100]),
-      onEvent: (event) => this.#onEvent(event),
-      onProgress: (event) => this.#onEvent(event),
+      onEvent,
+      onProgress: onEvent,
       ...(addresses && {
         addresses: { [id]: { peer: this.address } },
         join: this.joins && asked.length > 0 ? pick(random, asked).address : undefined,
@@ -393,13 +400,17 @@ export class RuntimeNode {
     world.log(this.id, () => `stops: ${String(error)}`);
     // A running node may stop when it reads injected damage in its log or snapshot. Its next start repairs the damage.
     const isRotten = this.state !== 'starting' && this.#cluster.damaged.has(this) && isCorruption(error);
-    const isExplained = this.#handleThrow(error) || this.machine.disk.mayFail || isRotten;
+    // Each excuse needs a fault that hit this process, and permits only the stop: the node must then start again,
+    // recover, and have every applied command.
+    const isExplained = this.#handleThrow(error) || this.machine.disk.errors.wereMet || isRotten;
+    const isFull = code === 'STORAGE_FULL' && this.machine.wasDiskFull;
     this.crash();
     // A misconfigured node should stop with one of these two codes, because they tell the operator what is wrong.
     if (this.isMisconfigured && code === 'IDENTITY_MISMATCH') return world.reach('wrong options refused');
     if (this.isMisconfigured && code === 'INCARNATION_LOST') return world.reach('empty disk refused');
+    // A join may fail, because the member that was asked may be unreachable. It must succeed after the faults.
     if (code === 'STATE_MACHINE_FAILED') world.fail('state machine contract', String(error));
-    else if (rule === 'nodes start' && (code === 'STORAGE_FULL' || code === 'JOIN_FAILED'))
+    else if (rule === 'nodes start' && (isFull || code === 'JOIN_FAILED'))
       world.reach(code === 'JOIN_FAILED' ? 'join repeated' : 'start prevented by the disk');
     else if (!isExplained) world.fail(rule, `${this.id} stops: ${describeError(error)}`);
     world.after(startRetryMs * 1000, () => void this.start());
@@ -453,7 +464,9 @@ export class RuntimeNode {
     this.#isFullAtSnapshot = false;
     world.log(this.id, () => 'finds its disk full for a moment');
     drive.failFrom('write', 1, 'ENOSPC');
-    world.after(this.#random.integer(1, 50) * 1000, () => drive.clearFailure());
+    const durationMs = this.#random.integer(1, 50);
+    this.machine.noteFullDisk(durationMs);
+    world.after(durationMs * 1000, () => drive.clearFailure());
   }
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { InvalidArgumentError, Random } from '@synod/core';
-import { parseKnown, parseString } from '@synod/core/toolkit';
+import { parseChoice, parseKnown, parseString } from '@synod/core/toolkit';
 import { pick } from '@synod/testing/simulation';
 import type { TimedFault } from './failed-run.js';
 
@@ -116,12 +116,15 @@ export interface RuntimeScriptOptions {
  * Draws a script.
  *
  * @param seed - An integer, 0 or more.
+ * @throws InvalidArgumentError when the name of a fault is unknown.
  */
 export function drawRuntimeScript(seed: number, options: RuntimeScriptOptions = {}): RuntimeScript {
   parseKnown(options, 'options', ['durationMs', 'nodes', 'faults']);
   const random = new Random(seed).fork('script');
   const durationMs = options.durationMs ?? random.integer(5, 31) * 1000;
-  const allowed = options.faults ?? runtimeFaultKinds;
+  const known = [...runtimeFaultKinds, ...misconfigurationKinds];
+  const allowed: readonly RuntimeFaultKind[] =
+    options.faults?.map((kind) => parseChoice(kind, 'a fault', known)) ?? runtimeFaultKinds;
   // Use only a few kinds in each run, so that faults of the same kinds often overlap.
   const kinds = allowed.filter(() => random.chance(0.4));
   const isMisconfigured = misconfigurationKinds.some((kind) => allowed.includes(kind));

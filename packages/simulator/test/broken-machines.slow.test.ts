@@ -128,6 +128,52 @@ const table: readonly (readonly [string, () => Sums, string, RegExp])[] = [
     /the result of index \d+ changed/,
   ],
   [
+    'applyInSteps throws',
+    broken(() => ({
+      *applyInSteps() {
+        yield;
+        throw new Error('a bug in the steps');
+      },
+    })),
+    contract,
+    /a bug in the steps/,
+  ],
+  [
+    'applyInSteps is async',
+    broken(() => ({
+      async *applyInSteps() {
+        yield;
+      },
+    })),
+    contract,
+    /must return a synchronous generator/,
+  ],
+  [
+    'applyInSteps has another effect than apply',
+    broken(() => ({
+      *applyInSteps() {
+        yield;
+      },
+    })),
+    'equal states',
+    /different state/,
+  ],
+  [
+    'snapshot omits a field that digest covers',
+    broken((_, sound) => {
+      let count = 0;
+      return {
+        apply: (index: number, command: Uint8Array) => {
+          count++;
+          return sound.apply(index, command);
+        },
+        digest: () => count,
+      };
+    }),
+    'equal states',
+    /different state/,
+  ],
+  [
     'snapshot returns a string',
     broken(({ sums }) => ({ snapshot: () => sums.join() })),
     contract,
@@ -245,6 +291,26 @@ describe('a state machine in which', () => {
   it.each([
     ['nothing is wrong', () => new Sums()],
     [
+      'applyInSteps and digest are correct',
+      broken((machine, sound) => ({
+        *applyInSteps(index: number, command: Uint8Array) {
+          yield;
+          return sound.apply(index, command);
+        },
+        digest: () => machine.sums.join(),
+      })),
+    ],
+    [
+      'a lazy snapshot reuses one buffer',
+      broken((_, sound) => {
+        function* byteByByte(chunks: Iterable<Uint8Array>) {
+          const buffer = new Uint8Array(1);
+          for (const chunk of chunks) for (const byte of chunk) yield buffer.fill(byte);
+        }
+        return { hasLazySnapshots: true, snapshot: () => byteByByte(sound.snapshot()) };
+      }),
+    ],
+    [
       'snapshot is a generator',
       broken((_, sound) => ({
         *snapshot() {
@@ -269,5 +335,74 @@ describe('a state machine in which', () => {
     const workload = summing(createMachine);
     const report = await simulate({ engine: raft, workload, seeds: [1, 5], seconds: 5 });
     expect(report.explanation).toBe('');
+    expect(simulateEngine({ engine: raft, workload, seeds: [1, 3], ticks: 200 }).explanation).toBe('');
   });
+});
+
+/** Options that both simulations take. */
+interface Options {
+  readonly engine: typeof raft;
+  readonly workload: ReturnType<typeof summing>;
+  readonly seeds: readonly [number, number];
+  readonly shrinks: boolean;
+  readonly faults?: readonly never[];
+}
+
+const droppingProposals: typeof raft = {
+  ...raft,
+  create(...parameters) {
+    const engine = raft.create(...parameters);
+    const step = engine.step.bind(engine);
+    engine.step = (input) => (input.type === 'propose' ? undefined : step(input));
+    return engine;
+  },
+};
+
+describe.each([
+  ['simulate', (options: Options) => simulate({ seconds: 2, ...options })],
+  ['simulateEngine', async (options: Options) => simulateEngine({ ticks: 100, ...options })],
+])('%s', (_, run) => {
+  const workload = summing(() => new Sums());
+  const options: Options = { engine: raft, workload, seeds: [1, 5], shrinks: false };
+
+  it('accepts commands of 3,000 bytes', async () => {
+    const report = await run({ ...options, workload: { ...workload, encode: () => new Uint8Array(3000) } });
+    expect(report.explanation).toBe('');
+    expect(report.answered).toBeGreaterThan(0);
+  });
+
+  it('detects an engine that drops proposals, although clients give up on them', async () => {
+    const { explanation } = await run({ ...options, engine: droppingProposals });
+    expect(explanation).toMatch(/no command is answered|still wait for an answer/);
+  });
+
+  it('accepts a workload that only reads after a client has given up on its one command', async () => {
+    const next: typeof workload.next = ({ client, sequence }) =>
+      client === 1 && sequence === 1 ? [1, 1] : [];
+    const report = await run({
+      ...options,
+      seeds: [1, 1],
+      engine: droppingProposals,
+      workload: { ...workload, next },
+    });
+    expect(report.explanation).toBe('');
+  });
+
+  it('refuses the name of a fault that it does not know', async () => {
+    await expect(run({ ...options, faults: ['reboot' as never] })).rejects.toThrow(/a fault is .reboot./);
+  });
+});
+
+it('a correct state machine of 300 kB catches up by a snapshot in time', async () => {
+  const engine: typeof raft = {
+    ...raft,
+    create: (start) => createRaftEngine({ ...start, retainedEntries: 5 }),
+  };
+  const padding = new Uint8Array(300_000);
+  const workload = summing(broken((_, sound) => ({ snapshot: () => [...sound.snapshot(), padding] })));
+  const faults = [{ kind: 'kill', atMs: 900, durationMs: 2000, node: 0, seed: 1 }] as const;
+  const script = { seed: 9, nodes: 3, durationMs: 2000, startsAlone: false, faults };
+  const { explanation, coverage } = await simulate({ engine, workload, script });
+  expect(explanation).toBe('');
+  expect(coverage).toHaveProperty('snapshotReceiveStarted');
 });

@@ -189,10 +189,13 @@ export class Deployment {
   }
 
   #crashed(process: Process, error: unknown): void {
-    const { id, diskFault } = process.host;
+    const { id, diskFault, wasDiskFull } = process.host;
     const code = isSynodError(error) ? error.code : undefined;
-    const isExplained = diskFault === 'empty' || code === 'STORAGE_FULL';
-    if (isExplained) this.world.log(id, () => `stops: ${String(error)}`);
+    // No application can work if its node cannot open on a full disk, or is refused because its disk is empty. Neither
+    // case excuses an error of the application's own, and the process must be served again when the fault has ended.
+    const cannotOpen = code === 'STORAGE_FULL' && wasDiskFull && process.node === undefined;
+    const isRefused = code !== undefined && diskFault === 'empty';
+    if (cannotOpen || isRefused) this.world.log(id, () => `stops: ${String(error)}`);
     else
       this.world.fail('no uncaught exception', `the application of ${id} crashes: ${describeError(error)}`);
     this.#exit(process);

@@ -136,6 +136,7 @@ async function breakDisk(
 function fillDisk(fault: Fault): Promise<void> {
   const { drive } = fault.host;
   return breakDisk(fault, 'full', () => {
+    fault.host.noteFullDisk(fault.durationMs);
     // Either files cannot grow, or all writes fail, as on copy-on-write file systems.
     if (fault.random.chance(0.5)) drive.limitFreeSpace(0);
     else drive.failFrom('write', 1, 'ENOSPC');

@@ -91,6 +91,7 @@ export class Progress {
   ): Promise<Outcome<Value>> {
     const { world } = this.#deployment;
     const { id } = process.host;
+    // A call that is not due may fail. That cannot last: after the faults, every process must do all its duties.
     const wasDue = this.isDue(process);
     const call = { process, what, endMs: world.nowMs + 1.02 * limitMs };
     this.#calls.add(call);
@@ -184,6 +185,7 @@ export class Progress {
   /** Checks that the diagnosis reports no problem if the script has only routine operator actions (`isRoutine`). */
   async #checkNoAlarm({ host, shutdown }: Process, node: OpenedNode): Promise<void> {
     const { world, script } = this.#deployment;
+    // After a real fault, a finding may be correct. `#checkDiagnosis` checks the opposite mistake in those runs.
     if (script.isRoutine !== true) return;
     const { findings } = await node.explain();
     if (findings.length > 0 && !shutdown.signal.aborted)

@@ -89,6 +89,7 @@ export class DeployChecks {
     this.voters = voters;
     const isRequested = list === this.#requested;
     this.#requested = undefined;
+    // This excuses one change, and only to exactly the voters that the operator requested.
     if (isRequested) return;
     const stating = this.#stated.get(list) ?? new Set();
     const change = `the voters ${textOf(before)} became ${list}`;

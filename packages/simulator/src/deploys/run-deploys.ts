@@ -58,6 +58,7 @@ export async function runDeploys<Message extends EngineMessage, State extends St
     cluster.phase = 'over';
     await Promise.all(working);
     const verdict = cluster.workload.checkHistory();
+    // An undecided history could hide a violation, so the report counts it.
     if (verdict === historyTooLong) world.reach(verdict);
     else if (verdict !== undefined) world.fail('history', verdict);
   };

@@ -46,7 +46,7 @@ export interface EngineSimulationReport extends BatchTotals {
  * Runs an engine and a state machine with a fast model of the runtime, one run for each seed, and stops at the first
  * run that violates a rule.
  *
- * @throws InvalidArgumentError when the range of seeds is invalid.
+ * @throws InvalidArgumentError when the range of seeds or the name of a fault is invalid.
  *
  * @example
  * ```ts

@@ -1,6 +1,7 @@
 /** Runs whole applications in virtual time: the built-in ones, the programs of the README, and a user's job. */
 import { readFileSync } from 'node:fs';
 import * as timers from 'node:timers/promises';
+import { StorageFullError } from '@synod/core';
 import { type ApplicationScript, runApplications } from '@synod/simulator/internal/applications';
 import * as synod from 'synod';
 import { simulateApplication } from 'synod/testing';
@@ -225,4 +226,24 @@ it.each([
   ['a request', () => fetch('http://127.0.0.1:1')],
 ])('%s is refused as real I/O, and the script is reduced to no faults', async (_, io) => {
   await expect(simulateApplication(io, { seeds: [1] })).rejects.toThrow(/is real I\/O[\s\S]*"faults":\[\]/);
+});
+
+it.each([
+  ['fullDisk', new StorageFullError('an invoice')],
+  ['emptyDisk', new TypeError('an invoice is undefined')],
+] as const)('the fault %s does not excuse an error that the application throws', async (kind, error) => {
+  const faults: Faults = [
+    { kind, atMs: 2500, durationMs: 3000, target: 0, seed: 1 },
+    { kind: 'kill', atMs: 4000, durationMs: 100, target: 0, seed: 1 },
+  ];
+  const script = JSON.stringify(scriptOf('store', faults));
+  await simulateApplication(() => undefined, { script });
+  let starts = 0;
+  const throwing = async (_: synod.Client, { id }: { readonly id: string }) => {
+    if (id !== 'n1' || ++starts > 2) return;
+    // The first process lives to see a full disk. An empty disk ends it, and the second process then throws at once.
+    if (starts === 1) await timers.setTimeout(3000);
+    if (starts === 1 || kind === 'emptyDisk') throw error;
+  };
+  await expect(simulateApplication(throwing, { script })).rejects.toThrow(/n1 crashes: .*an invoice/);
 });

@@ -54,6 +54,7 @@ export function checkClaim(
   const candidate = type === 'vote' ? claim.candidate : id;
   const vote = () => `${id} votes for ${candidate} in term ${term}`;
   check(
+    // With a later term on its disk, the node can never vote in this term again.
     durable?.term !== term || durable.votedFor === candidate,
     rule,
     () => `${vote()}, but its disk contains a vote for ${durable?.votedFor ?? 'nobody'}`,

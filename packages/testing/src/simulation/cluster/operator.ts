@@ -92,6 +92,8 @@ export class Operator {
     const attempt = () => {
       const plan = plans[done];
       if (plan === undefined) return reached();
+      // Faults may prevent a change. The recovery phase checks that members answer each request, and end a joint
+      // change.
       if (this.#isOver || queue.nowUs > untilUs) return;
       const leader = this.#cluster.nodeAt('leader');
       const present = leader?.status()?.membership;
