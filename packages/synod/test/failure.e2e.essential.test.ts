@@ -25,13 +25,16 @@ describe.concurrent.each(['embed', 'open', 'openSystemNode'])('a node of %s', (p
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
   });
 
-  it.each(['handled', 'closing', 'closingIdle'])('warns, and lets the process live: %s', async (scenario) => {
-    expect(await run(product, scenario)).toMatchObject({
-      code: 0,
-      stdout: 'lives\n',
-      stderr: expect.stringMatching(/SynodWarning: n1 has stopped: .*EIO/),
-    });
-  });
+  it.each(['handled', 'closing', 'closingIdle', 'closingSlowly'])(
+    'warns, and lets the process live: %s',
+    async (scenario) => {
+      expect(await run(product, scenario)).toMatchObject({
+        code: 0,
+        stdout: 'lives\n',
+        stderr: expect.stringMatching(/SynodWarning: n1 has stopped: .*EIO/),
+      });
+    },
+  );
 
   it.each(['starting', 'removed'])('leaves no unhandled rejection: %s', async (scenario) => {
     expect(await run(product, scenario)).toMatchObject({ code: 0, stdout: 'lives\n' });
