@@ -6,7 +6,7 @@ import { sleep } from '../tasks/sleep.js';
 /** Interval at which a closing node checks whether its writes have finished, in milliseconds. */
 const pollMs = 5;
 
-/** The open calls of `submit`, `propose` and `retry` on one node. */
+/** The open calls of `submit`, `propose` and `retry` on one node, and the writes that peers have forwarded to it. */
 export class OpenWrites {
   readonly #id: NodeId;
   #writes = 0;
