@@ -107,7 +107,9 @@ test('a running application moves by one command and a change from embed to conn
   expect((await client.keys('flags/').get('count'))?.value).toBe(
     (await remote.keys('flags/').get('count'))?.value,
   );
-  await expect(remote.keys('flags/').put('late', 1)).rejects.toThrow('the store is frozen');
+  await expect(remote.keys('flags/').put('late', 1, { timeoutMs: 2000 })).rejects.toThrow(
+    'the store is frozen',
+  );
 });
 
 test.runIf(process.env.SYNOD_LONG)(

@@ -26,6 +26,11 @@ export class Semaphore {
     return this.#used === 0;
   }
 
+  /** Whether any caller waits for capacity. */
+  get hasWaiters(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   /** Takes `weight` units, or returns false if no capacity is left. The last caller may overshoot the capacity. */
   tryTake(weight = 1): boolean {
     if (this.#used >= this.#capacity) return false;
