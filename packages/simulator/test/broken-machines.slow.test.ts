@@ -290,6 +290,7 @@ describe('a state machine in which', () => {
 
   it.each([
     ['nothing is wrong', () => new Sums()],
+    ['digest throws, which a node tolerates', broken(() => ({ digest: () => expect.unreachable() }))],
     [
       'applyInSteps and digest are correct',
       broken((machine, sound) => ({
