@@ -56,7 +56,9 @@ export async function runDeploys<Message extends EngineMessage, State extends St
     // Let the clients run a little longer, so that their answers reveal any write that was lost in the last round.
     await world.pause(1000);
     cluster.phase = 'over';
-    await Promise.all(working);
+    const ended = Promise.all(working).then(() => true);
+    const hasEnded = await Promise.race([ended, world.pause(60_000).then(() => false)]);
+    if (!hasEnded) world.fail('calls settle', 'a client has no answer a minute after the last deploy');
     const verdict = cluster.workload.checkHistory();
     // An undecided history could hide a violation, so the report counts it.
     if (verdict === historyTooLong) world.reach(verdict);

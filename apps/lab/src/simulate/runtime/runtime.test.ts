@@ -1,5 +1,7 @@
 /** Runs the real runtime, write-ahead log and key-value store in virtual time with faults. */
 
+import { SynodError } from '@synod/core';
+import { openInternalNode } from '@synod/node/internal';
 import {
   drawRuntimeScript,
   misconfigurationKinds,
@@ -116,6 +118,15 @@ describe('the real runtime in virtual time', () => {
   ])('recovers if %s', async (_, seed) => {
     const script = drawRuntimeScript(seed, { faults: allRuntimeFaults });
     expect((await runRuntimeOn(script, 'raft')).finding).toBeUndefined();
+  });
+
+  it('fails a cluster that refuses all writes', async () => {
+    const refusal = new SynodError({ code: 'OVERLOADED', message: 'an injected refusal', effect: 'none' });
+    const openNode: typeof openInternalNode = async (options) =>
+      Object.assign(await openInternalNode(options), { propose: () => Promise.reject(refusal) });
+    const script = drawRuntimeScript(1, { durationMs: 1000, nodes: 1, faults: [] });
+    const { finding } = await runRuntime(script, subjectFor({ engine: 'raft' }, { openNode }));
+    expect(finding?.rule).toBe('calls settle');
   });
 
   it('gives the same run for the same seed, whatever ran before it', async () => {
