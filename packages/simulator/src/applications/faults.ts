@@ -55,8 +55,10 @@ const injections: Readonly<Record<ApplicationFaultKind, (fault: Fault) => Promis
     // Prefer the oldest key's lease, to hit a lock holder: each contender for a lock writes a key, and the oldest wins.
     const ID = leases[random.chance(0.5) ? 0 : random.integer(0, leases.length + 1)];
     if (ID === undefined) return;
-    history.revoked.add(ID);
-    operate(host, ({ Lease }, call) => Lease.LeaseRevoke({ ID }, call));
+    operate(host, ({ Lease }, call) => {
+      history.revoked.add(ID);
+      return Lease.LeaseRevoke({ ID }, call);
+    });
   },
 };
 

@@ -19,7 +19,12 @@ export interface Version {
 export class StoreHistory {
   /** The newest revision that any replica has applied. */
   revision = 1;
-  /** The leases that an operator has tried to revoke. */
+  /**
+   * The leases that an operator has asked a running node to revoke. Their holders may lose them without notice.
+   *
+   * A request that failed counts too, because it may still be committed. If it is not, neither the store nor the holder
+   * learns of it. The lease then takes the same code paths as all other leases, which are checked.
+   */
   readonly revoked = new Set<bigint>();
   /** The keys that exist. */
   readonly current = new Map<string, Version>();

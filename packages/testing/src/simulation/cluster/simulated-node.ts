@@ -269,7 +269,7 @@ export class SimulatedNode {
   /** Decodes the payload of a frame and passes the message to the engine. */
   receive(sender: SimulatedNode, payload: Uint8Array): void {
     if (this.state !== 'up') return;
-    // The network may lose any message, so dropping these spares the engine no check.
+    // To the engine, this is an ordinary loss of a message. All rules are still checked.
     if (sender.state === 'lost') return this.#world.coverage.reach('message from a refused node');
     if (this.pause.isActive) return this.pause.delay(() => this.receive(sender, payload));
     const reader = new ByteReader(payload);
