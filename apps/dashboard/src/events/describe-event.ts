@@ -187,10 +187,9 @@ function describeLeader({ leader }: EventOf<'leaderChanged'>, { node, term }: Co
  * replacing the first word of `text`: "follows n2" becomes "follow n2".
  */
 function sentenceOf(severity: Sentence['severity']) {
-  return (topic: Topic, text: string, pluralVerb?: string): Sentence => ({
-    topic,
-    text: formatBallots(text),
-    severity,
-    ...(pluralVerb !== undefined && { pluralText: formatBallots(text).replace(/^\w+/, pluralVerb) }),
-  });
+  return (topic: Topic, text: string, pluralVerb?: string): Sentence => {
+    const sentence = { topic, text: formatBallots(text), severity };
+    if (pluralVerb === undefined) return sentence;
+    return { ...sentence, pluralText: sentence.text.replace(/^\w+/, pluralVerb) };
+  };
 }
