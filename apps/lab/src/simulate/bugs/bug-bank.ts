@@ -80,6 +80,7 @@ const focusedRuns: Readonly<Record<string, Partial<RunOptions>>> = {
   'transfer-never-ends': { nodes: 3, ticks: 600, faults: ['transfer', 'wipe', 'isolate', 'cut'] },
   'lease-forgotten-by-voter': { ticks: 300, faults: ['crash', 'isolate', 'campaign', 'triggered'] },
   'lease-from-answer': { nodes: 3, ticks: 600, faults: ['clog', 'triggered', 'pause', 'cut', 'campaign'] },
+  'window-not-reset': { nodes: 3, ticks: 150, faults: ['triggered', 'loss'] },
 };
 
 /** All planted bugs for Raft. */
