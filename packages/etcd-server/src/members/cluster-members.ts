@@ -29,8 +29,8 @@ type Field = (typeof fields)[number];
 
 const peerUrlsMax = 64;
 const changeTimeoutMs = 5_000;
-/** Time for which a promotion waits for a learner to catch up, in milliseconds. */
-const catchUpMs = 1_500;
+/** Time limit of a call that waits for a node to catch up, such as a promotion, in milliseconds. */
+const catchUpMs = 2_000;
 
 /** The members as etcd's clients see and change them. Changes work on any node. */
 export class ClusterMembers {
