@@ -2,6 +2,7 @@
 import { type EngineMessage, Random, type StateMachine } from '@synod/core';
 import { parseKnown, parseObject } from '@synod/core/toolkit';
 import { loadEngine } from '@synod/node/internal';
+import { checkService } from '../cluster-checks.js';
 import type { RuntimeRunOptions } from '../run-runtime.js';
 import { RuntimeCluster } from '../runtime-cluster.js';
 import { historyTooLong, type RuntimeClient, type RuntimeSubject } from '../runtime-subject.js';
@@ -56,9 +57,8 @@ export async function runDeploys<Message extends EngineMessage, State extends St
     // Let the clients run a little longer, so that their answers reveal any write that was lost in the last round.
     await world.pause(1000);
     cluster.phase = 'over';
-    const ended = Promise.all(working).then(() => true);
-    const hasEnded = await Promise.race([ended, world.pause(60_000).then(() => false)]);
-    if (!hasEnded) world.fail('calls settle', 'a client has no answer a minute after the last deploy');
+    await Promise.all(working);
+    await checkService(cluster, random.fork('service'));
     const verdict = cluster.workload.checkHistory();
     // An undecided history could hide a violation, so the report counts it.
     if (verdict === historyTooLong) world.reach(verdict);

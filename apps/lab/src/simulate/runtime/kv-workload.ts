@@ -25,19 +25,17 @@ export class KvWorkload extends StoreWorkload {
   /** Each increase of the highest acknowledged revision, with the time of the acknowledgement. Oldest first. */
   readonly #acknowledged: { readonly atMs: number; readonly revision: number }[] = [];
   #written = 0;
-  /** Whether a write was begun, and no write was answered since. */
-  #isWriteUnanswered = false;
+  #answeredWrites = 0;
+  #hasWrittenAfterFaults = false;
   #staleRead: string | undefined;
 
   async operate(client: Client): Promise<void> {
-    const phaseAtStart = client.phase;
+    if (client.phase === 'over' && !this.#hasWrittenAfterFaults) return await this.#writeAfterFaults(client);
     const what = client.random.float();
     if (what < 0.01) await this.#readWithThrowingQuery(client);
     else if (what < 0.35) await this.#read(client);
     else if (what < 0.45) await this.#readBounded(client);
     else await this.#change(client);
-    // Only when the faults end. After the last crash of a run, the nodes must converge without further writes.
-    if (phaseAtStart === 'faults' && client.phase === 'over') await this.#writeUntilAnswered(client);
   }
 
   override checkHistory(): string | undefined {
@@ -107,16 +105,20 @@ export class KvWorkload extends StoreWorkload {
     }
   }
 
-  /** Clients may give up on a write. Without this, a cluster that refuses all writes would pass the run. */
-  async #writeUntilAnswered(client: Client): Promise<void> {
-    while (this.#isWriteUnanswered) await this.#change(client);
+  /**
+   * Writes until one write is answered, so that a cluster that refuses all writes cannot pass. This happens only once:
+   * after the last crash of a run, the nodes must converge without further writes.
+   */
+  async #writeAfterFaults(client: Client): Promise<void> {
+    const earlier = this.#answeredWrites;
+    while (this.#answeredWrites === earlier) await this.#change(client);
+    this.#hasWrittenAfterFaults = true;
   }
 
   async #change(client: Client): Promise<void> {
     const { random } = client;
     const change = await this.#drawChange(client);
     const command = encoded(change);
-    this.#isWriteUnanswered = true;
     const call = this.history.invoke(client.number, change, client.nowMs());
     const deadlineMs = client.nowMs() + pick(random, [100, 2000, 10_000]);
     const hasShortTimeout = random.chance(0.3);
@@ -126,7 +128,7 @@ export class KvWorkload extends StoreWorkload {
         const { result } = await client.call(this.#targetOf(client), (node) =>
           node.propose(command, { timeoutMs }),
         );
-        this.#isWriteUnanswered = false;
+        this.#answeredWrites++;
         return this.#answer(client, call, changeOutput(change, result));
       } catch (error) {
         const { effect, code } = await this.#failed(client, error);

@@ -120,8 +120,8 @@ describe('the real runtime in virtual time', () => {
     expect((await runRuntimeOn(script, 'raft')).finding).toBeUndefined();
   });
 
-  it('fails a cluster that refuses all writes', async () => {
-    const refusal = new SynodError({ code: 'OVERLOADED', message: 'an injected refusal', effect: 'none' });
+  it.each(['none', 'unknown'] as const)('fails if all writes fail with the effect %s', async (effect) => {
+    const refusal = new SynodError({ code: 'OVERLOADED', message: 'an injected refusal', effect });
     const openNode: typeof openInternalNode = async (options) =>
       Object.assign(await openInternalNode(options), { propose: () => Promise.reject(refusal) });
     const script = drawRuntimeScript(1, { durationMs: 1000, nodes: 1, faults: [] });
