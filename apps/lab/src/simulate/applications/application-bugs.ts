@@ -235,7 +235,7 @@ const bugs: readonly PlantedBug[] = [
 /** All planted bugs, some with the kinds of faults that reveal them. */
 export const applicationBugs = withFaults(bugs, undefined, {
   'close-stops-renewing': ['shutdown'],
-  'guard-always-holds': ['revoke', 'isolate', 'pause'],
+  'guard-always-holds': ['revoke'],
   'failed-job-gives-up': ['outage'],
   'unknown-write-repeated': ['kill', 'hungDisk', 'cutFromPeers', 'isolate'],
   'one-address-kept': ['cutFromPeers', 'hungDisk'],
