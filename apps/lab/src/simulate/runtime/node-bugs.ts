@@ -133,7 +133,7 @@ export const nodeBugs = withFaults(bugs, 10, {
   'move-not-announced': ['members'],
   'replaced-member-stays': ['members'],
   'introduction-ignored': ['members', 'kill', 'powerLoss'],
-  'uncommitted-members-used': ['members', 'kill', 'powerLosses', 'isolate', 'restart'],
+  'uncommitted-members-used': ['members', 'slowDisk', 'powerLosses'],
   'outdated-write-waits': ['kill'],
   'unknown-submit-repeated': ['slowDisk', 'reset', 'cut'],
   'renewal-without-barrier': ['isolate', 'pause', 'cut'],
