@@ -2,7 +2,7 @@
 import { type EngineMessage, Random, type StateMachine } from '@synod/core';
 import { parseKnown, parseObject } from '@synod/core/toolkit';
 import { loadEngine } from '@synod/node/internal';
-import { checkService } from '../cluster-checks.js';
+import { checkCallsSettle, checkService } from '../cluster-checks.js';
 import type { RuntimeRunOptions } from '../run-runtime.js';
 import { RuntimeCluster } from '../runtime-cluster.js';
 import { historyTooLong, type RuntimeClient, type RuntimeSubject } from '../runtime-subject.js';
@@ -57,7 +57,7 @@ export async function runDeploys<Message extends EngineMessage, State extends St
     // Let the clients run a little longer, so that their answers reveal any write that was lost in the last round.
     await world.pause(1000);
     cluster.phase = 'over';
-    await Promise.all(working);
+    await checkCallsSettle(cluster, Promise.all(working));
     await checkService(cluster, random.fork('service'));
     const verdict = cluster.workload.checkHistory();
     // An undecided history could hide a violation, so the report counts it.

@@ -27,3 +27,11 @@ it('a run fails if the check of its history does', async () => {
   const { finding } = await runDeploys(script, { engine: 'raft', createWorkload });
   expect(finding).toMatchObject({ rule: 'history', message: 'a read is stale' });
 });
+
+it('a run fails if a call never ends', async () => {
+  const script = parseDeployScript(JSON.stringify({ seed: 1, nodes: 1, rounds: [], faults: [] }));
+  const createWorkload = () =>
+    Object.assign(new KvWorkload(), { operate: () => new Promise<void>(() => {}) });
+  const { finding } = await runDeploys(script, { engine: 'raft', createWorkload });
+  expect(finding?.rule).toBe('calls settle');
+});
