@@ -25,7 +25,6 @@ export class KvWorkload extends StoreWorkload {
   /** Each increase of the highest acknowledged revision, with the time of the acknowledgement. Oldest first. */
   readonly #acknowledged: { readonly atMs: number; readonly revision: number }[] = [];
   #written = 0;
-  #answeredWrites = 0;
   #hasWrittenAfterFaults = false;
   #staleRead: string | undefined;
 
@@ -110,12 +109,13 @@ export class KvWorkload extends StoreWorkload {
    * after the last crash of a run, the nodes must converge without further writes.
    */
   async #writeAfterFaults(client: Client): Promise<void> {
-    const earlier = this.#answeredWrites;
-    while (this.#answeredWrites === earlier) await this.#change(client);
+    let isAnswered = false;
+    while (!isAnswered) isAnswered = await this.#change(client);
     this.#hasWrittenAfterFaults = true;
   }
 
-  async #change(client: Client): Promise<void> {
+  /** Sends a random write, and returns whether it was answered. */
+  async #change(client: Client): Promise<boolean> {
     const { random } = client;
     const change = await this.#drawChange(client);
     const command = encoded(change);
@@ -128,16 +128,20 @@ export class KvWorkload extends StoreWorkload {
         const { result } = await client.call(this.#targetOf(client), (node) =>
           node.propose(command, { timeoutMs }),
         );
-        this.#answeredWrites++;
-        return this.#answer(client, call, changeOutput(change, result));
+        this.#answer(client, call, changeOutput(change, result));
+        return true;
       } catch (error) {
         const { effect, code } = await this.#failed(client, error);
         // Do not retry after an unknown outcome, because both attempts could be applied.
-        if (effect === 'unknown') return this.history.info(call);
+        if (effect === 'unknown') {
+          this.history.info(call);
+          return false;
+        }
         if (hasShortTimeout || code === 'TOO_LARGE') break;
       }
     }
     this.history.fail(call);
+    return false;
   }
 
   async #drawChange(client: Client): Promise<Change> {
