@@ -48,6 +48,21 @@ describe.each(['raft', 'paxos'] as const)('with %s', (engine) => {
     expect(ready()).toEqual([true, true, true]);
   });
 
+  it('a follower whose disk hangs under load notices that its leader is gone', async () => {
+    const { leader, follower, pass } = await openCluster();
+    follower.disk.hangs = true;
+    for (let write = 0; write < 30; write++) await Promise.all([leader.node.propose(add(1)), pass(50)]);
+    const { savesInFlight } = follower.node.status();
+    await leader.node.stop();
+    await pass(10_000);
+    expect(follower.node.leader).toBeUndefined();
+    expect(follower.node.status().savesInFlight).toBeLessThanOrEqual(savesInFlight + 1);
+    follower.recover();
+    await pass(8000);
+    expect(follower.node.leader).toBeDefined();
+    expect(follower.node.status().isReady).toBe(true);
+  });
+
   it('a follower is not ready while the leader does not hear it', async () => {
     const { leader, follower, network, pass, ready } = await openCluster();
     network.mute(follower.node.id, leader.node.id);
