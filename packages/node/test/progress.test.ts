@@ -48,19 +48,21 @@ describe.each(['raft', 'paxos'] as const)('with %s', (engine) => {
     expect(ready()).toEqual([true, true, true]);
   });
 
-  it('a follower whose disk hangs under load notices that its leader is gone', async () => {
-    const { leader, follower, pass } = await openCluster();
+  it('a follower whose disk hangs under load notices that it loses and regains its leader', async () => {
+    const { leader, follower, other, network, pass, ready } = await openCluster();
     follower.disk.hangs = true;
     for (let write = 0; write < 30; write++) await Promise.all([leader.node.propose(add(1)), pass(50)]);
     const { savesInFlight } = follower.node.status();
-    await leader.node.stop();
-    await pass(10_000);
+    network.partition([follower.node.id], [leader.node.id, other.node.id]);
+    await pass(6000);
     expect(follower.node.leader).toBeUndefined();
-    expect(follower.node.status().savesInFlight).toBeLessThanOrEqual(savesInFlight + 1);
+    network.heal();
+    await pass(2000);
+    expect(follower.node.leader).toBe(leader.node.id);
+    expect(follower.node.status().savesInFlight).toBe(savesInFlight);
     follower.recover();
-    await pass(8000);
-    expect(follower.node.leader).toBeDefined();
-    expect(follower.node.status().isReady).toBe(true);
+    await pass(2000);
+    expect(ready()).toEqual([true, true, true]);
   });
 
   it('a follower is not ready while the leader does not hear it', async () => {
