@@ -403,3 +403,17 @@ it('a schedule is created again although the watch has not yet reported its remo
   await pass(2);
   expect([starts.length, warnings]).toEqual([1, []]);
 });
+
+it.each(['trigger', 'pause', 'resume'] as const)(
+  'a run starts although %s is repeated faster than the watch reports changes',
+  async (action) => {
+    const client = open({ watchLagMs: 300 });
+    const [job] = await Promise.all([client.schedule('job', '@yearly', note), pass(2)]);
+    for (let round = 0; round < 10; round++) {
+      await job.trigger();
+      await client.schedules[action]('job');
+      await pass(0.1);
+    }
+    expect(starts).not.toEqual([]);
+  },
+);

@@ -6,7 +6,7 @@ import { InvalidArgumentError } from '@synod/core';
 import { describeValue } from '@synod/core/toolkit';
 import { type CallOptions, Deadline, parseOptions } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
-import { PrefixKeys } from '../keys/keys.js';
+import { PrefixKeys, type PutOptions } from '../keys/keys.js';
 import { Prefix } from '../keys/ranges.js';
 import {
   paused,
@@ -27,6 +27,8 @@ export type ScheduleAction = keyof typeof changes;
 const changes = { trigger: triggered, pause: paused, resume: resumed, remove: removed };
 /** How long the record of a removed schedule stays, so that its processes see it, in milliseconds. */
 const removedTtlMs = 3_600_000;
+/** Thrown inside `update` to end it without a write. */
+const unchanged = new Error('the record is unchanged');
 
 /** Returns `Client.schedules`. */
 export function schedulesOf(connection: Connection): Schedules {
@@ -35,7 +37,7 @@ export function schedulesOf(connection: Connection): Schedules {
     (action: ScheduleAction) =>
     async (name: string, options: CallOptions = {}) => {
       const ttlMs = action === 'remove' ? removedTtlMs : undefined;
-      await records.update(name, (record) => changeSchedule(action, name, record), {
+      await updateRecord(records, name, (record) => changeSchedule(action, name, record), {
         ...parseOptions(options),
         ttlMs,
       });
@@ -55,6 +57,28 @@ export function schedulesOf(connection: Connection): Schedules {
 /** Returns the records of all schedules, by their names. */
 export function recordsOf(connection: Connection): PrefixKeys<ScheduleRecord> {
   return new PrefixKeys(connection, new Prefix(scheduleKeys.record), recordFormat);
+}
+
+/**
+ * Updates the record of a schedule, but does not write if `change` returns the same object. A process claims a run at
+ * the revision that its watch last reported, so frequent needless writes would make all claims fail.
+ */
+export async function updateRecord(
+  records: PrefixKeys<ScheduleRecord>,
+  name: string,
+  change: (record: ScheduleRecord | undefined) => ScheduleRecord,
+  options?: PutOptions,
+): Promise<void> {
+  const changeOrThrow = (record: ScheduleRecord | undefined) => {
+    const changed = change(record);
+    if (changed === record) throw unchanged;
+    return changed;
+  };
+  try {
+    await records.update(name, changeOrThrow, options);
+  } catch (error) {
+    if (error !== unchanged) throw error;
+  }
 }
 
 /** Reads the record of a schedule, and shows the runs whose leases have expired as lost. */
@@ -82,7 +106,8 @@ export async function readForStatus(
 }
 
 /**
- * Returns the record after an action. It must be written with compare-and-set.
+ * Returns the record after an action. It must be written with compare-and-set. If the action changes nothing, returns
+ * `record` itself, which should not be written again.
  *
  * @throws InvalidArgumentError when the schedule does not exist.
  */
