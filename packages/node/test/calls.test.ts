@@ -365,6 +365,16 @@ describe('the leader', () => {
     };
     await expect(node.transferLeadership()).rejects.toMatchObject({ code: 'UNSUPPORTED' });
   });
+
+  it('does not know the effect of a transfer that a stop interrupts', async () => {
+    const { node } = await openSilent();
+    const outcomes = Promise.allSettled([node.transferLeadership('n3'), node.waitForLeader()]);
+    await node.stop();
+    expect(await outcomes).toMatchObject([
+      { reason: { code: 'CLOSED', effect: 'unknown' } },
+      { reason: { code: 'CLOSED', effect: 'none' } },
+    ]);
+  });
 });
 
 describe('requestSnapshot()', () => {

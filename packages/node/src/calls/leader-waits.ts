@@ -58,11 +58,12 @@ export class LeaderWaits {
   }
 
   endAll(error: SynodError): void {
-    for (const { reject } of this.#calls.takeAll()) reject(error);
+    for (const { isTransfer, reject } of this.#calls.takeAll())
+      reject(isTransfer ? unknownTransfer(error) : error);
   }
 }
 
-/** Copies the error and sets its `effect` to `unknown`, because a transfer may continue after a timeout or abort. */
+/** Copies the error and sets its `effect` to `unknown`, because a transfer may continue after its call has ended. */
 function unknownTransfer({ code, message, retryable, cause }: SynodError): SynodError {
   return new SynodError({ code, message, retryable, cause, effect: 'unknown' });
 }
