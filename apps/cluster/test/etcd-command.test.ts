@@ -115,6 +115,20 @@ test('a member that has lost its directory is refused, and can be added again', 
   await logged(startMember(33, `${replaced} --initial-cluster-state existing`));
 });
 
+test('the only voter is refused on an empty directory, even if no member can reach it', async () => {
+  const tls = peerTls(memberPem);
+  const existing = `${tls} --initial-cluster-state existing --initial-cluster m37=${peerUrl(37)},m38=${peerUrl(38)}`;
+  const founder = await logged(startMember(37, tls));
+  await post(37, 'cluster/member/add', { peerURLs: [peerUrl(38)], isLearner: true });
+  await logged(startMember(38, existing));
+  await stop(founder);
+  const wiped = `${existing} --data-dir ${path.join(root, 'wiped')} --listen-peer-urls ${peerUrl(39)}`;
+  expect(await startMember(37, wiped).ended).toMatchObject({
+    code: 11,
+    stderr: expect.stringContaining('with another disk: join with a new id'),
+  });
+});
+
 test('every listener enforces its rules, and REST needs root once authentication is enabled', async () => {
   const allowed = issue('a', 'app');
   const revoked = issue('b', 'app');

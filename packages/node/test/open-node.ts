@@ -14,11 +14,23 @@ import type { TestEngine } from './engines.js';
 export interface TestSettings
   extends Pick<
     InternalNodeOptions<unknown>,
-    'founders' | 'limits' | 'snapshotEntries' | 'snapshotBytes' | 'onEvent' | 'evaluate'
+    | 'founders'
+    | 'limits'
+    | 'snapshotEntries'
+    | 'snapshotBytes'
+    | 'onEvent'
+    | 'evaluate'
+    | 'addresses'
+    | 'wantedVoters'
+    | 'join'
+    | 'initialMembers'
+    | 'existingCluster'
   > {
   readonly tickMs?: number;
   /** Gives the platform addresses, so that a founder waits this long for an existing cluster. */
   readonly probedWithinMs?: number;
+  /** Gives the platform addresses at which other nodes answer. */
+  readonly peerNetwork?: PeerNetwork;
 }
 
 /** The parts of a node. */
@@ -38,7 +50,8 @@ export function openTestNode<Result>(
   options: TestParts<Result> & TestSettings,
 ): Promise<InternalNode<Result>> {
   const { engine, storage, transport, clock = systemClock, ...settings } = options;
-  const { tickMs = 50, probedWithinMs, ...rest } = settings;
+  const { tickMs = 50, probedWithinMs, peerNetwork, ...rest } = settings;
+  const network = probedWithinMs === undefined ? peerNetwork : networkOf(probedWithinMs);
   const platform = {
     storage,
     transport,
@@ -46,7 +59,7 @@ export function openTestNode<Result>(
     defer: systemDefer,
     scheduler: new Scheduler(clock, systemDefer),
     random: new Random(++starts),
-    ...(probedWithinMs === undefined ? {} : { network: networkOf(probedWithinMs) }),
+    ...(network && { network }),
   };
   const timing = { tickMs, electionTicks: 10, heartbeatTicks: 2 };
   return openInternalNode({

@@ -1,0 +1,84 @@
+/** Probes tell a removed node of its removal, and never tell that to a member. */
+import { describe, expect, it } from 'vitest';
+import { describeRemoval } from '../src/status/waiting-report.js';
+import { AddressedNodes, addressOf } from './addressed-nodes.js';
+import { add, Counter } from './counter.js';
+import { engineNames } from './engines.js';
+
+describe.each(engineNames)('%s', (engine) => {
+  /** Returns a cluster of the leader a and the learner b. */
+  async function cluster(): Promise<AddressedNodes> {
+    const nodes = new AddressedNodes(engine);
+    await nodes.found(['a']);
+    await nodes.join('b', 'a', 'learner');
+    return nodes;
+  }
+
+  it.each(['while it runs', 'while it is down'])(
+    'a node that is removed %s is told after a restart',
+    async (when) => {
+      const nodes = await cluster();
+      await nodes.join('x', 'a', 'learner');
+      if (when === 'while it is down') nodes.crash('x');
+      await nodes.ended(nodes.node('a').members.remove('x'));
+      await nodes.pass(100);
+      expect(await isToldOfRemoval(nodes, 'a')).toBe(true);
+    },
+  );
+
+  it('a node is told if its snapshot is later than its removal', async () => {
+    const nodes = await cluster();
+    await nodes.join('x', 'a', 'learner');
+    await nodes.ended(nodes.node('a').members.remove('x'));
+    await giveSnapshot(nodes);
+    expect(await isToldOfRemoval(nodes, 'a')).toBe(true);
+  });
+
+  it('a new member is not told by a node that has missed its addition', async () => {
+    const nodes = await cluster();
+    nodes.lagging.add('b');
+    await nodes.join('x', 'a', 'learner');
+    expect(await isToldOfRemoval(nodes, 'b')).toBe(false);
+  });
+
+  it.each(['the first addition', 'the second addition'])(
+    'a member whose snapshot does not list it is not told by a node that has missed %s',
+    async (missed) => {
+      const nodes = await cluster();
+      const { members } = nodes.node('a');
+      if (missed === 'the first addition') nodes.lagging.add('b');
+      await nodes.join('x', 'a', 'learner');
+      await nodes.ended(members.remove('x'));
+      await giveSnapshot(nodes);
+      nodes.lagging.add('b');
+      await nodes.ended(members.add('x', addressOf('x')));
+      expect(await isToldOfRemoval(nodes, 'b')).toBe(false);
+      expect(await isToldOfRemoval(nodes, 'a')).toBe(false);
+    },
+  );
+});
+
+/** Restarts x without connections, and returns whether it refuses calls as removed after it has probed one member. */
+async function isToldOfRemoval(nodes: AddressedNodes, member: string): Promise<boolean> {
+  nodes.crash('x');
+  nodes.connects = false;
+  nodes.reaches = (_, to) => to === member;
+  nodes.launch('x', 'join', [member]);
+  await nodes.pass(500);
+  expect(nodes.node(member).leader).toBe('a');
+  const outcome = await nodes.ended(nodes.node('x').propose(add(1))).catch(String);
+  return String(outcome).includes(describeRemoval('x'));
+}
+
+/** Stops x, and gives it a snapshot that covers two further writes. */
+async function giveSnapshot(nodes: AddressedNodes): Promise<void> {
+  nodes.crash('x');
+  await nodes.write('a');
+  await nodes.write('a');
+  await nodes.ended(nodes.node('a').takeSnapshot());
+  const { snapshot, membership } = nodes.node('a').status().engine;
+  const storage = nodes.storages.get('x')?.reopen() ?? expect.unreachable();
+  const writer = await storage.beginSnapshot({ ...snapshot, membership });
+  for (const chunk of new Counter().snapshot()) await writer.write(chunk);
+  await writer.commit();
+}
