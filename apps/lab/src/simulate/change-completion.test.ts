@@ -72,4 +72,21 @@ describe.each(engines)('a complete membership change with %s', (_, create, codec
     expect(cluster.leaders()).toEqual(['n2']);
     expect(isReported(cluster, 'n2')).toBe(true);
   });
+
+  it('is not reported by removed nodes while the remaining voter is cut off, even after they restart', () => {
+    const cluster: Cluster = new SteppedCluster({ create, codec });
+    cluster.elect('n1');
+    cluster.tick(3);
+    cluster.isolate('n3');
+    cluster.change('n1', 'n3', 1, true);
+    cluster.tick(100);
+    expect(isReported(cluster, 'n3')).toBe(false);
+    for (const id of ['n1', 'n2']) cluster.node(id).restart();
+    cluster.tick(50);
+    expect(isReported(cluster, 'n3')).toBe(false);
+    cluster.heal();
+    cluster.tick(100);
+    expect(cluster.leaders()).toEqual(['n3']);
+    expect(isReported(cluster, 'n3')).toBe(true);
+  });
 });
