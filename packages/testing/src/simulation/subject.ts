@@ -49,7 +49,8 @@ export interface CheckedEngine<Message extends EngineMessage> {
   readonly electsByLog?: boolean;
   /**
    * Returns the ballot in which a node voted for a stored entry. Implemented by engines that decide each slot
-   * separately (Paxos). The simulator then checks votes and promises instead of log matching.
+   * separately (Paxos). The simulator then checks votes and promises instead of log matching. Without this function,
+   * it checks neither for an engine whose codec has the kind `paxos`.
    *
    * @returns `undefined` if the slot is decided and the disk no longer stores the vote's ballot.
    */
