@@ -29,11 +29,12 @@ describe('a lease', () => {
     expect(lease.since).toBeUndefined();
   });
 
-  it('restarts after a membership change', () => {
+  it('counts only later rounds after a membership change', () => {
     const lease = new Lease();
     lease.sent(1, 10);
     lease.confirmed(1);
     lease.restart();
+    lease.confirmed(1);
     expect(lease.since).toBeUndefined();
     lease.sent(2, 12);
     lease.confirmed(2);
