@@ -1,14 +1,14 @@
 /** How streams end, and what they then report, in virtual time. */
 import { once } from 'node:events';
-import { PassThrough } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { finished } from 'node:stream/promises';
+import { finished, pipeline } from 'node:stream/promises';
 import { describe, expect, it, vi } from 'vitest';
 import { readForSender, segmentBytes } from '../src/ack-retry/segment-codec.js';
 import type { SegmentToSender } from '../src/ack-retry/segments.js';
 import { decodeHeartbeat } from '../src/stream/heartbeat.js';
 import { DeliveryStream } from '../src/stream/index.js';
-import { after, Link, useVirtualTime, wait } from './stream-link.js';
+import { after, hasClosed, Link, useVirtualTime, wait } from './stream-link.js';
 
 useVirtualTime();
 
@@ -69,7 +69,7 @@ describe('a client whose server closes', () => {
     await wait(500);
     server.destroy();
     await wait(500);
-    expect([client.closed, Object(client.errored).code]).toEqual([true, code]);
+    expect([hasClosed(client), Object(client.errored).code]).toEqual([true, code]);
   });
 
   it.each([0, 1])(
@@ -138,7 +138,7 @@ it('a write after the end closes both sides', async () => {
   const sides = [finished(client), finished(server)];
   client.end('file').write('more');
   expect(await after(2000, ...sides)).toEqual(['ERR_STREAM_WRITE_AFTER_END', 'PEER_CLOSED']);
-  expect(client.closed).toBe(true);
+  expect(hasClosed(client)).toBe(true);
 });
 
 it('a stream fails with the error that `send` throws', async () => {
@@ -176,7 +176,27 @@ it('a destroyed stream closes soon and takes no more data, although its peer kee
   link.client.destroy();
   link.server.write('late');
   await wait(1200);
-  expect([link.client.closed, link.client.status().receiver.delivered]).toEqual([true, 0]);
+  expect([hasClosed(link.client), link.client.status().receiver.delivered]).toEqual([true, 0]);
+});
+
+it.each<[string, (stream: DeliveryStream) => Promise<unknown>]>([
+  ['a read', (stream) => text(stream)],
+  ['a pipeline from it', (stream) => pipeline(stream, new PassThrough().resume())],
+  ['a pipeline into it', (stream) => pipeline(Readable.from(['answer']), stream)],
+])('while a destroyed stream is still closing, %s fails', async (_, use) => {
+  const { client, server } = new Link();
+  client.write('the first half');
+  await wait(500);
+  server.destroy();
+  const outcomes = await after(2000, use(server), finished(client));
+  expect(outcomes).toEqual([expect.stringMatching(/^ERR_STREAM_/), 'PEER_CLOSED']);
+  expect(hasClosed(server)).toBe(true);
+});
+
+it('the disposal of an open stream waits for the closing handshake', async () => {
+  const { client, server } = await connected();
+  const disposed = client[Symbol.asyncDispose]().then(() => hasClosed(client));
+  expect(await after(2000, disposed, finished(server))).toEqual([true, 'PEER_CLOSED']);
 });
 
 it('`disconnect` is emitted once, and nothing is sent after it', async () => {

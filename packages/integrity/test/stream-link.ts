@@ -40,9 +40,20 @@ export class Link {
         if (travelling.push(bytes) === 1) setTimeout(arrive, this.delayMs);
     };
     const stream: DeliveryStream = new DeliveryStream({ send, listen: to === 'client', ...options });
+    noteClose(stream);
     return stream;
   }
 }
+
+const closedStreams = new WeakSet<DeliveryStream>();
+
+/** Makes {@link hasClosed} work for a stream. A {@link Link} calls it for its own streams. */
+export function noteClose(stream: DeliveryStream): void {
+  stream.once('close', () => closedStreams.add(stream));
+}
+
+/** Returns whether a stream has emitted `close`. Its property `closed` can be true before that. */
+export const hasClosed = (stream: DeliveryStream) => closedStreams.has(stream);
 
 /** Lets time pass. */
 export const wait = (ms: number) => vi.advanceTimersByTimeAsync(ms);

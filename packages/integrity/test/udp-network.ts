@@ -7,7 +7,7 @@ import { finished } from 'node:stream/promises';
 import { Random } from '@synod/core';
 import { expect, vi } from 'vitest';
 import { type DeliveryStream, type StreamOptions, udpServer, udpStream } from '../src/stream/index.js';
-import { after, wait } from './stream-link.js';
+import { after, hasClosed, noteClose, wait } from './stream-link.js';
 
 /** The port of the server, and of a client that names none. */
 export const port = 9000;
@@ -70,6 +70,7 @@ export async function expectUploads(count: number, killedCount: number): Promise
   const accepted: DeliveryStream[] = [];
   const { network, server, connect } = start(async (stream) => {
     accepted.push(stream);
+    noteClose(stream);
     const outcome = await buffer(stream).then(String, ({ code }) => code);
     received.set(`${stream.remoteAddress}:${stream.remotePort}`, outcome);
   });
@@ -89,7 +90,7 @@ export async function expectUploads(count: number, killedCount: number): Promise
   }
   expect(await after(40_000, ...senders)).toEqual(Array(count).fill(undefined));
   expect(Object.fromEntries(received)).toEqual(Object.fromEntries(expected));
-  expect(accepted.map(({ closed }) => closed)).toEqual(Array(count + killedCount).fill(true));
+  expect(accepted.map(hasClosed)).toEqual(Array(count + killedCount).fill(true));
   expect(server.streams.size).toBe(0);
   await server.close();
   expect(vi.getTimerCount()).toBe(0);
