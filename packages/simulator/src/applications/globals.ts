@@ -135,8 +135,9 @@ function replaceTimers(globals: Globals): void {
       'setImmediate',
       ({ host }, run: Callback, ...args: unknown[]) => new Timer(() => host.later(50, () => run(...args))),
     );
+    // Like Node.js, ignore a value that is not a timer, such as 0.
     for (const name of ['clearTimeout', 'clearInterval', 'clearImmediate'])
-      globals.replace(owner, name, (_, timer: Timer | undefined) => timer?.close());
+      globals.replace(owner, name, (_, timer: Partial<Timer> | undefined) => timer?.close?.());
   }
   globals.replace(promises, 'setTimeout', sleep);
   globals.replace(promises, 'setImmediate', (process, value: unknown) => sleep(process, 0, value));
