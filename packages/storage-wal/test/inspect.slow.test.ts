@@ -196,6 +196,17 @@ describe('inspectWal', () => {
     expect(log.entries?.last.index).toBe(1);
   });
 
+  it('reports corruption if only a snapshot is left, as opening the storage does', async () => {
+    const drive = await filledDrive(true);
+    const fileSystem = drive.boot();
+    for (const file of ['identity', segment]) await fileSystem.remove(file);
+    expect(await inspectWal(fileSystem)).toMatchObject({
+      verdict: 'corrupt',
+      findings: [{ file: 'identity' }],
+    });
+    await expect(openWal({ fileSystem, incarnation })).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
+  });
+
   it('rejects a directory that contains no storage, and creates nothing in it', async () => {
     const drive = newDrive();
     expect(await rejectionOf(inspectOn(drive))).toMatchObject({ code: 'INVALID_ARGUMENT' });
