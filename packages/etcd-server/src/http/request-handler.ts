@@ -8,7 +8,7 @@ import { ClientAccess } from './client-access.js';
 import { HttpRequest } from './http-request.js';
 import { operatorRoutes } from './operator-routes.js';
 import { applicationErrorOf, RestError } from './rest-errors.js';
-import { findRoute, type HttpRoute, sendAnswer, sendError } from './routes.js';
+import { findRoute, type HttpRoute, route, sendAnswer, sendError } from './routes.js';
 import { parseTokens } from './token-option.js';
 
 /** Options of a request handler. */
@@ -35,6 +35,12 @@ export type RequestHandler = (request: IncomingMessage, response: ServerResponse
 const bodyBytesMax = 16 * 1024;
 const bodiesBytesMax = 64 * bodyBytesMax;
 
+/** Refuses logins, so that their passwords do not reach the application's next handler, which might log them. */
+const loginRoute = route('POST', '/v3/auth/authenticate', 'anyone', () => {
+  const message = 'a request handler cannot log users in: use the port that the option serve opens';
+  throw new RestError({ code: 'UNSUPPORTED', message });
+});
+
 /**
  * Returns a handler for the routes of a node: status, health, metrics, explain, events, log, recording, backup,
  * members, transfer-leadership, resync, frozen, and the keys of a store.
@@ -51,12 +57,14 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
   const budget = { bodyBytesMax, freeBytes: bodiesBytesMax };
   // The observer of a store also has routes for its keys.
   const store: NodeObserver & { keyRoutes?(): readonly HttpRoute[] } = observer;
-  const routes = [...(store.keyRoutes?.() ?? []), ...operatorRoutes(observer)];
+  const routes = [...(store.keyRoutes?.() ?? []), ...operatorRoutes(observer), loginRoute];
 
   const handle = async (incoming: IncomingMessage, outgoing: ServerResponse, next?: () => void) => {
     let request: HttpRequest | undefined;
+    let target: string | undefined;
     try {
-      const found = findRoute(routes, incoming, targetBelow(base, incoming));
+      target = targetBelow(base, incoming);
+      const found = findRoute(routes, incoming, target);
       request = new HttpRequest(outgoing, found, budget);
       access.check(request, found.route.access);
       await new Promise<void>((resolve) => runInOrder(outgoing, resolve));
@@ -66,8 +74,9 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
       else endWith(node.ended, outgoing);
     } catch (error) {
       const refused = applicationErrorOf(error, incoming);
+      const isForApplication = refused.code === 'ROUTE_NOT_FOUND' && !isFromCommand(incoming, target);
       // Defer `next`, so that an exception in the application's next handler does not reject the promise of `handle`.
-      if (refused.code === 'ROUTE_NOT_FOUND' && next !== undefined) return queueMicrotask(next);
+      if (isForApplication && next !== undefined) return queueMicrotask(next);
       // Do not count 5xx errors as refusals: a failed operator request does not mean that clients are affected.
       if (refused.status < 500)
         observer.traffic.refusal(refused.code, incoming.socket.remoteAddress, () => refused.message);
@@ -91,6 +100,14 @@ function targetBelow(base: string, incoming: IncomingMessage): string {
   // Express and Connect remove the path at which a handler is mounted, and keep the whole target in `originalUrl`.
   if ('originalUrl' in incoming && incoming.originalUrl !== url) return url;
   throw new RestError({ code: 'ROUTE_NOT_FOUND', message: `unknown path: the routes are below ${base}/` });
+}
+
+/**
+ * Returns whether a command of `synod` has sent the request to this handler. Commands also try routes that only a
+ * gateway has, and their headers carry the operator's token and password.
+ */
+function isFromCommand({ headers }: IncomingMessage, target = ''): boolean {
+  return target.startsWith('/v1/') && 'synod-timeout-ms' in headers;
 }
 
 /** Ends a stream when the node ends, because an open stream would keep the application's server from closing. */
