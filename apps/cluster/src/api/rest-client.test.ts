@@ -79,3 +79,64 @@ describe('a client of several endpoints', () => {
     });
   });
 });
+
+describe('a client with a user', () => {
+  const issuesToken: Answer = (response) => response.end(JSON.stringify({ token: 'valid' }));
+
+  function refusesAsEtcd(status: number, text: string): Answer {
+    return (response) => response.writeHead(status).end(JSON.stringify({ message: `etcdserver: ${text}` }));
+  }
+
+  /** Returns a server that needs a token, and answers logins with `login`. */
+  function withLogin(login: Answer, answer = succeeds): Answer {
+    return (response) => {
+      const { url, headers } = response.req;
+      if (url === '/v3/auth/authenticate') login(response);
+      else if (headers['grpc-metadata-token'] === 'valid') answer(response);
+      else refuses(401, 'LOGIN_REQUIRED')(response);
+    };
+  }
+
+  function putAsUser(urls: readonly string[]) {
+    const client = new RestClient(urls, 60_000, {}, 'root:secret');
+    return client.put('a', value).finally(() => client.close());
+  }
+
+  it.each([
+    ['NO_LEADER', 'no leader', refusesAsEtcd(503, 'request timed out')],
+    ['NOT_READY', 'corrupt cluster', refusesAsEtcd(500, 'corrupt cluster')],
+    ['NOT_READY', 'status 502', (response) => response.writeHead(502).end('Bad Gateway')],
+    ['STARTING', 'it says STARTING', refuses(503, 'STARTING')],
+    ['NODE_UNREACHABLE', 'socket hang up', disconnects],
+    ['NODE_UNREACHABLE', 'gateway got no response', refuses(504, 'OUTCOME_UNKNOWN', 'unknown')],
+  ] satisfies [string, string, Answer][])(
+    'reports a failed login as %s (%s), and fails over',
+    async (code, reason, login) => {
+      const { urls } = await clientOf(withLogin(login), withLogin(issuesToken));
+      const message = expect.stringContaining(reason);
+      await expect(putAsUser(urls.slice(0, 1))).rejects.toMatchObject({ code, message, effect: 'none' });
+      await putAsUser(urls);
+    },
+  );
+
+  it('does not try a wrong password at the next endpoint', async () => {
+    const { urls, requests } = await clientOf(
+      withLogin(refusesAsEtcd(400, 'authentication failed')),
+      succeeds,
+    );
+    await expect(putAsUser(urls)).rejects.toMatchObject({ code: 'UNAUTHORIZED' });
+    expect(requests).toEqual([2, 0]);
+  });
+
+  it('logs in again when its token has expired', async () => {
+    const answers = [succeeds, refuses(401, 'UNAUTHORIZED'), succeeds];
+    const { urls, requests } = await clientOf(
+      withLogin(issuesToken, (response) => answers.shift()?.(response)),
+    );
+    const client = new RestClient(urls, 60_000, {}, 'root:secret');
+    onTestFinished(() => client.close());
+    await client.put('a', value);
+    await client.put('a', value);
+    expect(requests).toEqual([6]);
+  });
+});

@@ -256,7 +256,7 @@ export class ClientPort {
         // The JSON gateway identifies its callers itself, because logins go through it.
         if (this.web.anonymous.has(socket) && !path.startsWith('/v3')) {
           const refusal = await this.#callers.identify(socket, callOf(request));
-          if (refusal !== undefined && request.method !== 'GET') throwAsRestError(refusal);
+          if (refusal !== undefined && request.method !== 'GET') throwAsRestError(refusal, request);
         }
         return await handler(request, outgoing);
       };

@@ -29,7 +29,7 @@ const codesByStatus: Readonly<Record<number, readonly string[]>> = {
     'KEY_EMPTY',
     'FUTURE_REVISION',
   ],
-  401: ['UNAUTHORIZED'],
+  401: ['UNAUTHORIZED', 'LOGIN_REQUIRED'],
   403: ['FAULTS_DISABLED', 'ORIGIN_REFUSED', 'HOST_REFUSED'],
   404: ['KEY_NOT_FOUND', 'ROUTE_NOT_FOUND', 'NODE_NOT_FOUND', 'NO_RECORDING'],
   405: ['METHOD_NOT_ALLOWED'],
