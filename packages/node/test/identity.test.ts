@@ -57,6 +57,20 @@ describe.each(engineNames)('a storage written by %s', (engine) => {
     await stop([await start({ unit: 'm', limit: 9 })]);
   });
 
+  it('cannot gain a first setting once it contains a command, and still opens without it', async () => {
+    const nodes = new Nodes(engine);
+    const first = await nodes.start('n1', { founders: ['n1'] });
+    await nodes.eventually(() => first.node.propose(add(5)));
+    await stop([first]);
+    const counter = Object.assign(new Counter(), { settings: { limit: 1 } });
+    await expect(nodes.start('n1', { founders: ['n1'], counter })).rejects.toMatchObject({
+      code: 'IDENTITY_MISMATCH',
+      recorded: 'none',
+      given: 'limit=1',
+    });
+    await stop([await nodes.start('n1', { founders: ['n1'] })]);
+  });
+
   it('is not applied twice to one state machine', async () => {
     const nodes = new Nodes(engine);
     const options = { founders: ['n1'], counter: new Counter() };

@@ -1,7 +1,7 @@
 /** Reads and writes backup files. */
 import * as fs from 'node:fs/promises';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
-import { parseFunctions, parseString } from '@synod/core/toolkit';
+import { describeAsyncValue, parseFunctions, parseString } from '@synod/core/toolkit';
 import type { CallOptions } from '../calls/call-table.js';
 import type { RestorableMachine } from '../contracts/backup-hooks.js';
 import { checkKind } from '../data-directory/machine-kind.js';
@@ -59,7 +59,8 @@ async function* readBackupFile(file: string): AsyncGenerator<Uint8Array> {
  *
  * @param source - Path of the file, or its bytes.
  * @throws {@link BackupDamagedError} when the backup is damaged.
- * @throws InvalidArgumentError when the file is missing, or comes from another kind of state machine.
+ * @throws InvalidArgumentError when the file is missing or comes from another kind of state machine, or when the
+ * machine restores its state asynchronously.
  */
 export async function readBackup(
   source: string | Chunks,
@@ -71,12 +72,13 @@ export async function readBackup(
 
 async function readInto(machine: RestorableMachine, source: string | Chunks, signal: AbortSignal) {
   const restore = parseFunctions(machine, 'machine', ['restore']).restore();
+  checkSynchronous('restore', restore);
   const bytes = typeof source === 'object' ? source : readBackupFile(source);
   let offset = 0;
   const reader = new BackupReader({
     header: ({ machineKind }) => checkKind('the backup', machineKind, machine.machineKind),
     // Copy the chunk, because it is valid only during this call and the state machine may keep it.
-    chunk: (state) => restore.write(new Uint8Array(state)),
+    chunk: (state) => checkSynchronous('write', restore.write(new Uint8Array(state))),
   });
   try {
     for await (const chunk of bytes) {
@@ -85,7 +87,7 @@ async function readInto(machine: RestorableMachine, source: string | Chunks, sig
     }
     const summary = reader.finish();
     offset = summary.fileBytes;
-    restore.finish();
+    checkSynchronous('finish', restore.finish());
     return summary;
   } catch (error) {
     if (!isSynodError(error) || error.code !== 'DECODE_FAILED') throw error;
@@ -94,6 +96,15 @@ async function readInto(machine: RestorableMachine, source: string | Chunks, sig
       `its frames are valid, but the state that they contain is not: ${error.message}`,
     );
   }
+}
+
+/** Refuses a method that does its work later, because the machine would still be empty when its state is stored. */
+function checkSynchronous(method: string, result: unknown): void {
+  const late = describeAsyncValue(result);
+  if (late === undefined) return;
+  throw new InvalidArgumentError(
+    `${method}() of the state machine returned ${late}: make it a synchronous function, which finishes its work before it returns`,
+  );
 }
 
 /** Returns the header of a backup file, without reading the whole file. */
