@@ -17,6 +17,8 @@ export const exitCodes: Readonly<Record<string, number>> = {
   NODE_UNREACHABLE: 5,
   NO_LEADER: 6,
   NODE_NEEDED: 7,
+  // `synod demo --smoke`.
+  WORKER_FAILED: 8,
   // A node, or a cluster that fails to start.
   UNPROTECTED: exitUsage,
   STORAGE_CORRUPT: 10,

@@ -246,6 +246,29 @@ describe('the demo', () => {
     await expect.poll(cluster, { timeout: 60_000 }).toMatchObject({ workers: { leader: { id: 'w1' } } });
   });
 
+  const brokenWorkers = {
+    env: { NODE_OPTIONS: `--import=${new URL('./broken-workers.mjs', import.meta.url)}` },
+  };
+
+  it('prints its address without waiting for the workers', async () => {
+    const demo = new Program(['demo', '--nodes=1', '--workers=1', ...(await portOption())], brokenWorkers);
+    await demo.printed(/dashboard +http/);
+    const { stderr } = await demo.stop('SIGTERM');
+    expect(stderr).not.toContain('the workers did not');
+  });
+
+  it('reports a failed worker at once, and continues except with --smoke', async () => {
+    const command = ['demo', '--nodes=1', '--workers=2'];
+    const smoke = await runSynod([...command, ...(await portOption()), '--smoke'], brokenWorkers);
+    expect(smoke.stderr).toMatch(/worker w2 ended with exit code 1: .* is 2.*WORKER_FAILED/s);
+    expect(smoke.code).toBe(8);
+
+    const demo = new Program([...command, ...(await portOption())], brokenWorkers);
+    const [, url] = await demo.printed(/worker w2 ended.*The demo continues at (\S+)\n/s);
+    expect((await fetch(`${url}/v1/cluster`)).ok).toBe(true);
+    expect(await demo.stop('SIGTERM')).toMatchObject({ code: 0 });
+  });
+
   it('keeps its data in the directory given with --data, and can be started again', async () => {
     const data = path.join(await temporaryDirectory('demo'), 'kept');
     expect(

@@ -20,6 +20,7 @@ import {
   sharedSettings,
   startLocalCluster,
 } from '../local/local-cluster.js';
+import type { NodeOutput } from '../local/node-process.js';
 import { formatTerm } from './format-term.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { failure, paint, paintFor, printLine, printNotices } from './terminal.js';
@@ -81,7 +82,10 @@ async function runDemo(flags: DemoFlags): Promise<void> {
     : { workers: '3', allowFaults: true, record: path.join(data, '.recordings') };
   const all = { ...extras, ...flags, data };
   try {
-    const cluster = await startCluster(all);
+    const cluster = await startLocalCluster(all, {
+      nodes: outputOf('node', flags),
+      workers: outputOf('worker', flags),
+    });
     printNotices(cluster.gateway.events, 'gateway');
     let isStopping = false;
     const onDelay: OnDelay = (error) => {
@@ -89,10 +93,8 @@ async function runDemo(flags: DemoFlags): Promise<void> {
       process.stderr.write(`${describeThrown(error)}\nThe demo continues at ${cluster.gateway.url}\n`);
     };
     try {
-      const result = await Promise.race([show(cluster, flags, onDelay), requested]);
-      if (result === undefined || flags.smoke === true) return;
-      printUsage(cluster, flags);
-      await requested;
+      await Promise.race([show(cluster, flags, onDelay), requested]);
+      if (!flags.smoke) await requested;
     } finally {
       isStopping = true;
       await cluster.stop();
@@ -102,22 +104,23 @@ async function runDemo(flags: DemoFlags): Promise<void> {
   }
 }
 
-/** Starts a cluster, and prints the notices of its nodes, or with `--verbose` all their output. */
-function startCluster(flags: ClusterFlags): Promise<LocalCluster> {
+/** Prints the notices and unexpected exits of one kind of process, or with `--verbose` all its output. */
+function outputOf(kind: 'node' | 'worker', flags: DemoFlags): NodeOutput {
   const { dim, red } = paintFor(process.stderr);
-  return startLocalCluster(flags, {
+  return {
     onLine: (id, line) => {
       const shown = flags.verbose ? line : noticeInLine(line);
       if (shown !== undefined) process.stderr.write(`${dim(`[${id}]`)} ${shown}\n`);
     },
     onUnexpectedExit: (id, { message, code }) => {
       const ended = code === undefined ? '' : ` with exit code ${code}`;
-      process.stderr.write(`${red(`node ${id} ended${ended}`)}: ${message}\n`);
+      process.stderr.write(`${red(`${kind} ${id} ended${ended}`)}: ${message}\n`);
     },
-  });
+  };
 }
 
-async function show(cluster: LocalCluster, { bare, smoke }: DemoFlags, onDelay: OnDelay): Promise<'shown'> {
+async function show(cluster: LocalCluster, flags: DemoFlags, onDelay: OnDelay): Promise<void> {
+  const { bare, smoke } = flags;
   const { identity, gateway, workers } = cluster;
   printLine(
     `starting ${formatAmount(identity.nodes.length, 'node')} of ${identity.cluster}, each in its own process (${identity.nodes.join(', ')})`,
@@ -125,13 +128,14 @@ async function show(cluster: LocalCluster, { bare, smoke }: DemoFlags, onDelay: 
   const leader = await waitForLeader(cluster, onDelay);
   printStep('elected', `${leader} is leader in ${formatTerm(identity.engine, gateway.directory.term)}`);
   if (smoke || !bare) await showStore(cluster).catch(onDelay);
-  if (workers === undefined) return 'shown';
-  const before = await startWorkers(workers).catch(onDelay);
-  if (!smoke || before === undefined) return 'shown';
+  if (workers !== undefined) startWorkers(workers);
+  if (!smoke) printUsage(cluster, flags);
+  if (workers === undefined) return;
+  const before = await waitForWorkersToStart(workers).catch(onDelay);
+  if (!smoke || before === undefined) return;
   printWorkers(before);
   if (workers.all.size > 1) await showFailover(workers, before);
   await showDelivery(workers);
-  return 'shown';
 }
 
 /**
@@ -205,16 +209,22 @@ async function showStore({ identity, gateway, clientSecurity }: LocalCluster): P
   }
 }
 
-function startWorkers(workers: DemoWorkers): Promise<WorkersDocument> {
+function startWorkers(workers: DemoWorkers): void {
   printLine(`starting ${formatAmount(workers.all.size, 'worker')}, each in its own process`);
   workers.start();
+}
+
+/** Waits until the workers are at work, except those that a visitor of the dashboard has already killed. */
+function waitForWorkersToStart(workers: DemoWorkers): Promise<WorkersDocument> {
   return waitForWorkers(
     workers,
     'register, elect a leader, run their jobs and answer requests',
     ({ leader, runs, workers: all }) =>
       leader !== undefined &&
       runs > 0 &&
-      all.every(({ addresses, requests, parts }) => addresses.length > 0 && parts > 0 && requests > 0),
+      all
+        .filter(({ process }) => process.state !== 'stopped')
+        .every(({ addresses, requests, parts }) => addresses.length > 0 && parts > 0 && requests > 0),
   );
 }
 
@@ -269,16 +279,19 @@ async function showDelivery(workers: DemoWorkers): Promise<void> {
   );
 }
 
+/** @throws SynodError `WORKER_FAILED` as soon as a worker has ended by itself, and `TIMED_OUT` after a minute. */
 async function waitForWorkers(
   workers: DemoWorkers,
   goal: string,
   isReached: (document: WorkersDocument) => boolean,
 ): Promise<WorkersDocument> {
+  const advice = 'use --verbose to see the output of the workers, or --workers 0 to run without them';
   for (const endMs = performance.now() + workersTimeoutMs; performance.now() < endMs; await sleep(20)) {
+    for (const [id, worker] of workers.all)
+      if (worker.process.hasFailed) throw failure('WORKER_FAILED', `the worker ${id} has failed: ${advice}`);
     const document = workers.document();
     if (isReached(document)) return document;
   }
-  const advice = 'use --verbose to see their output, or --workers 0 to run without them';
   throw failure('TIMED_OUT', `the workers did not ${goal} within ${workersTimeoutMs / 1000} s: ${advice}`);
 }
 
@@ -320,7 +333,8 @@ function printAddresses({ gateway, identity, clientUrls }: LocalCluster, allowsF
 function printSuggestions({ workers }: LocalCluster): void {
   printLine();
   printLine('Open it in a browser, and try this:');
-  printLine('  - Kill the leading node, and watch the election.');
+  printLine('  - Put a value, and see it on the card of each node.');
+  printLine('  - Cut off the leader, watch the election, and put another value. Then reconnect the node.');
   if (workers === undefined) return;
   printLine("  - Change a worker's weight or slowness, or the strategy. The shares follow.");
   printLine('  - Drop or corrupt packets. Each result still arrives once and in order.');

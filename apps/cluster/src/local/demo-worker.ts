@@ -25,7 +25,7 @@ const mailboxes = [...'abcdefghijkl'];
 
 const { id, endpoints, access, resultPort }: WorkerSettings = JSON.parse(process.env.SYNOD_WORKER ?? '');
 const client = connect(endpoints, { ...access, onWarning: ({ message }) => console.log(message) });
-const stop = () => void client.close().then(() => process.exit());
+let isStopping = false;
 // Ignore Ctrl-C, which the terminal sends to all processes. The parent handles it and stops the workers first.
 process
   .on('SIGINT', () => {})
@@ -54,7 +54,19 @@ Promise.all([
   client.lead(demoNames.election, coordinate, { ttlMs, value: id }),
   client.schedule(demoNames.schedule, '*/2 * * * * *', countRun, { ttlMs, processName: id }),
   client.share(demoNames.share, mailboxes, openMailbox, { ttlMs, processName: id }),
-]).catch(({ message }: Error) => process.send?.({ type: 'failed', message } satisfies NodeReport, stop));
+]).catch(fail);
+
+/** Tells the parent why this worker cannot continue, and exits at once. Its leases then expire. */
+function fail({ message }: Error): void {
+  // Closing the client rejects the calls that are still waiting.
+  if (isStopping) return;
+  process.send?.({ type: 'failed', message } satisfies NodeReport, () => process.exit(1));
+}
+
+function stop(): void {
+  isStopping = true;
+  void client.close().then(() => process.exit());
+}
 
 /** Sends the result of a request over UDP. The HTTP response only confirms that the request was accepted. */
 function answer(response: ServerResponse): void {

@@ -83,11 +83,14 @@ export interface LocalCluster {
 /**
  * Starts a cluster. It may not have a leader yet when the promise resolves.
  *
- * @param output - Receives what the nodes print, and their unexpected exits.
+ * @param outputs - Receive what the nodes and the workers print, and their unexpected exits.
  * @throws InvalidArgumentError when an option is invalid, or the directory belongs to another cluster.
  * @throws ListenError when the port is in use.
  */
-export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput): Promise<LocalCluster> {
+export async function startLocalCluster(
+  flags: ClusterFlags,
+  outputs: { readonly nodes: NodeOutput; readonly workers: NodeOutput },
+): Promise<LocalCluster> {
   const { host, data } = flags;
   if (host === '') throw new InvalidArgumentError('--host is empty: it must be an address of this machine');
   const count = flags.nodes === undefined ? undefined : parseIntegerText(flags.nodes, '--nodes', 1, nodesMax);
@@ -109,12 +112,12 @@ export async function startLocalCluster(flags: ClusterFlags, output: NodeOutput)
   for (const [at, id] of nodes.entries()) {
     const own = { id, directory: path.join(data, id), clientListen: `127.0.0.1:${ports.clients[at]}` };
     const all = { ...flagsOf(id, flags), ...own, cluster, peers, clientUrls: listOf(clientUrls) };
-    processes.set(id, new NodeProcess(id, argumentsOf(all), output, withoutVariables));
+    processes.set(id, new NodeProcess(id, argumentsOf(all), outputs.nodes, withoutVariables));
   }
   const workerIds = Array.from({ length: workerCount }, (_, at) => `w${at + 1}`);
   const workers =
     workerCount === 0 ? undefined : new DemoWorkers(workerIds, [...clientUrls.values()], clientSecurity);
-  for (const id of workerIds) await workers?.add(id, output);
+  for (const id of workerIds) await workers?.add(id, outputs.workers);
   const faults = flags.allowFaults ? localFaults(processes, ports.peers, data, workers) : undefined;
   const gateway = await startGateway({
     nodes: [...clientUrls].map(([id, url]) => ({ id, url })),

@@ -68,6 +68,11 @@ export class NodeProcess {
     return this.#child !== undefined;
   }
 
+  /** Returns whether the process has exited without having been asked to. */
+  get hasFailed(): boolean {
+    return this.#exit !== undefined && !this.#isStopRequested;
+  }
+
   /** Returns whether {@link setPaused} has paused the process. */
   get isPaused(): boolean {
     return this.#isPaused;
