@@ -20,7 +20,7 @@ export async function runGuides(folder, compile, installSimulator) {
   const tutorial = filesOf('lock-service');
   const lineCount = tutorial.flatMap(([, text]) => text.match(/.+/g)).length;
   assert.ok(lineCount < 80, `the tutorial has ${lineCount} lines: it must have fewer than 80`);
-  // docs/test/coordination.test.ts runs the README's other example, which needs another package.
+  // docs/test/examples.test.ts runs the README's other examples, which need other packages.
   const page = fs.readFileSync(path.join(root, 'README.md'), 'utf8');
   const [, readme] = /#region example.*?```js\n(.*?)```/s.exec(page);
   const files = new Map([...tutorial, ...filesOf('upgrade'), ['tickets.ts', readme]]);

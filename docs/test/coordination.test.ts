@@ -67,13 +67,9 @@ async function expectTakeover(code: string, names: readonly string[]): Promise<v
   expect(tokens, 'no token is shared').toEqual([...new Set(tokens)]);
 }
 
-it('the job has at most 10 lines and is the first job of the README; the registry has at most 15', () => {
-  const job = read('examples/cron-job.js');
+it('the job has at most 10 lines; the registry has at most 15', () => {
   expect(lineCount(read('examples/leader-election.js'))).toBeLessThanOrEqual(10);
-  expect(lineCount(job)).toBeLessThanOrEqual(10);
-  expect(/#region schedule.*?```js\n(.*?)```/s.exec(read('../README.md'))?.[1]).toBe(
-    job.replace('data/cron', 'data/report'),
-  );
+  expect(lineCount(read('examples/cron-job.js'))).toBeLessThanOrEqual(10);
   expect(lineCount(read('examples/service-discovery.js'))).toBeLessThanOrEqual(15);
 });
 

@@ -5,8 +5,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, runCommand } from '@synod/testing/internal/processes';
-import { afterEach, expect, it } from 'vitest';
+import { cleanUp, reservePorts, runCommand } from '@synod/testing/internal/processes';
+import { afterEach, describe, expect, it } from 'vitest';
 
 afterEach(cleanUp);
 
@@ -71,13 +71,14 @@ it('a bank with an incomplete snapshot is found, and its script is reduced and r
 
 function runCode(code: string): Promise<string> {
   const resolved = code.replace(
-    /'@synod\/([\w-]+)'/g,
-    (_, name) => `'${new URL(`../../packages/${name}/dist/index.js`, import.meta.url)}'`,
+    /'@synod\/([\w-]+)(\/\w+)?'/g,
+    (_, name, entry = '') => `'${new URL(`../../packages/${name}/dist${entry}/index.js`, import.meta.url)}'`,
   );
   return runCommand(process.execPath, '--input-type=module', '-e', resolved);
 }
 
 const read = (file: string) => readFileSync(new URL(file, import.meta.url), 'utf8');
+const examplesOf = (page: string) => read(page).match(/(?<=^```js\n).*?(?=^```)/gms) ?? [];
 
 it.each([
   ['raft', 0, /^. leads\n(. applies hello\n){3}$/],
@@ -85,8 +86,33 @@ it.each([
   ['paxos', 2, /^a knows (red|blue)\nb knows \1\nc knows \1\n$/],
   ['integrity', 3, /^delivered 1\ndelivered 2\ndelivered 3\ndelivered 4\ndelivered 5\n$/],
 ])('the README of %s has a short example number %i that works', async (name, position, expected) => {
-  const code =
-    [...read(`../../packages/${name}/README.md`).matchAll(/^```js\n(.*?)^```/gms)][position]?.[1] ?? '';
+  const code = examplesOf(`../../packages/${name}/README.md`)[position] ?? '';
   expect(code.split('\n').length).toBeLessThanOrEqual(40);
   expect(await runCode(code)).toMatch(expected);
+});
+
+describe('the main README', () => {
+  const [consensus = '', balancing = '', checksums = ''] = examplesOf('../../README.md');
+
+  it('has at most 2,100 words', () => {
+    expect(read('../../README.md').match(/\S+/g)?.length).toBeLessThanOrEqual(2100);
+  });
+
+  it('commits a command with Raft, and with the import that it names for Multi-Paxos', async () => {
+    const [, create = '', name = ''] =
+      /For Multi-Paxos, use `(\w+)` from `(\S+)`/.exec(read('../../README.md')) ?? [];
+    const paxos = consensus.replaceAll('createRaftEngine', create).replace('@synod/raft', name);
+    for (const code of [consensus, paxos])
+      expect(await runCode(code)).toMatch(/^. leads\n(. applies hello\n){3}$/);
+  });
+
+  it('balances requests around a stopped server', async () => {
+    const port = await reservePorts(3);
+    const code = balancing.replace('8101, 8102, 8103', [port, port + 1, port + 2].join());
+    expect(await runCode(code)).toBe('a b c\na c\n');
+  });
+
+  it('computes checksums, and detects a damaged frame', async () => {
+    expect(await runCode(checksums)).toBe('477\ne3069283\n123456789\nincomplete\ndamaged\n');
+  });
 });

@@ -1,4 +1,4 @@
-/** Runs whole applications in virtual time: the built-in ones, the programs of the README, and a user's job. */
+/** Runs whole applications in virtual time: the built-in ones, programs of the documentation, and a user's job. */
 import { readFileSync } from 'node:fs';
 import * as timers from 'node:timers/promises';
 import { StorageFullError } from '@synod/core';
@@ -121,10 +121,13 @@ it.each(routineSeeds)('a deploy, transfers and compactions raise no finding (see
   expect(result.rule, explanation).toBeUndefined();
 });
 
-/** Runs a program of the README with only its imports redirected, and returns what it prints, with the times in seconds. */
-async function runReadme(engine: EngineName, position: number, script: ApplicationScript, calmMs: number) {
-  const readme = readFileSync(new URL('../../../../../README.md', import.meta.url), 'utf8');
-  const source = [...readme.matchAll(/```js\n([^`]*(?:`[^`]+)*?)```/g)][position]?.[1] ?? '';
+/**
+ * Runs the first program of a page that has `peers`, with only its imports redirected. Returns what it prints, with the
+ * times in seconds.
+ */
+async function runExample(engine: EngineName, page: string, script: ApplicationScript, calmMs: number) {
+  const text = readFileSync(new URL(`../../../../../${page}`, import.meta.url), 'utf8');
+  const source = text.match(/(?<=```js\n).*?(?=```)/gs)?.find((code) => code.includes('const peers')) ?? '';
   const body = source.replace(/^import (\{.*\}) from ('.*');$/gm, 'const $1 = modules[$2];');
   const program = new Function('modules', 'process', `return (async () => { ${body} })();`);
   const modules = { synod: await loadLibrary(synod), 'node:timers/promises': timers };
@@ -151,12 +154,12 @@ async function runReadme(engine: EngineName, position: number, script: Applicati
 }
 
 it.each(engineNames)(
-  "the README's job on three servers runs once for each occurrence, although each server is killed (%s)",
+  "the guide's job on three servers runs once for each occurrence, although each server is killed (%s)",
   async (engine) => {
     const kills = [0, 1, 2].map(
       (target) => ({ kind: 'kill', atMs: 3000 + 6000 * target, durationMs: 4000, target, seed: 1 }) as const,
     );
-    const runs = await runReadme(engine, 2, scriptOf('store', kills), 2000);
+    const runs = await runExample(engine, 'docs/guide/cron-jobs.md', scriptOf('store', kills), 2000);
     expect(runs.slice(0, 10).map(({ number }) => number)).toEqual([2, 4, 6, 8, 10, 12, 14, 16, 18, 20]);
     expect(new Set(runs.map(({ id }) => id)).size).toBeGreaterThan(1);
   },
@@ -166,7 +169,7 @@ it.each(engineNames)(
   "each start of the README's ticket program gets the next ticket (%s)",
   async (engine) => {
     const kill = { kind: 'kill', atMs: 3000, durationMs: 100, target: 0, seed: 1 } as const;
-    const tickets = await runReadme(engine, 0, scriptOf('machine', [kill]), 3000);
+    const tickets = await runExample(engine, 'README.md', scriptOf('machine', [kill]), 3000);
     expect(tickets.map(({ number }) => number).sort()).toEqual([1, 2, 3, 4]);
   },
 );
