@@ -171,10 +171,14 @@ export function cleanEnvironment() {
 export function repositorySite() {
   const { GITHUB_SERVER_URL, GITHUB_REPOSITORY } = process.env;
   if (GITHUB_SERVER_URL && GITHUB_REPOSITORY) return `${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}`;
-  const remote =
-    spawnSync('git', ['remote', 'get-url', 'origin'], { cwd: root, encoding: 'utf8' }).stdout || '';
-  const match = /^(?:(?:https|ssh):\/\/(?:[^@/]+@)?|git@)([^:/]+)[:/](.+?)(?:\.git)?\/?$/.exec(remote.trim());
+  const match = /^(?:(?:https|ssh):\/\/(?:[^@/]+@)?|git@)([^:/]+)[:/](.+?)(?:\.git)?\/?$/.exec(originUrl());
   return match === null ? undefined : `https://${match[1]}/${match[2]}`;
+}
+
+/** Returns the URL of the remote `origin`, or an empty string if there is none. */
+export function originUrl() {
+  const { stdout } = spawnSync('git', ['remote', 'get-url', 'origin'], { cwd: root, encoding: 'utf8' });
+  return (stdout || '').trim();
 }
 
 /** Prints a line about what these scripts do, as distinct from the output of the tools that they start. */
