@@ -104,6 +104,26 @@ it('a new session is alive, although its first grant has arrived too late', asyn
   expect(await outcomeOf(session.then(({ isAlive }) => isAlive))).toBe(true);
 });
 
+it.each(['register', 'lock', 'tryLock'] as const)(
+  '%s ends if its signal is that of a lock which the same outage ends',
+  async (recipe) => {
+    const channel = channelOf({});
+    let isArmed = false;
+    let isDown = false;
+    const client = clientWith((request, receiver) => {
+      isDown ||= isArmed && /Put|Txn/.test(request.method.method);
+      return isDown ? { resume() {}, cancel() {} } : channel.start(request, receiver);
+    });
+    const { signal } = await client.lock('primary', { ttlMs: 2 * ttlMs });
+    isArmed = true;
+    const call =
+      recipe === 'register'
+        ? client.register('api', { address: 'host:1' }, { signal, ...options })
+        : client[recipe]('job', { signal, ...options });
+    expect(await outcomeOf(call)).toContain('"primary"');
+  },
+);
+
 it('tryLock does not take its own lapsed key for a holder, even if the revocation is slow', async () => {
   const start = stallingAtWrite('answer', { keepsLeases: true });
   const slowUntilMs = performance.now() + 1.6 * ttlMs;
