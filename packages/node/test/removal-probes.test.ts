@@ -26,6 +26,19 @@ describe.each(engineNames)('%s', (engine) => {
     },
   );
 
+  it('a node is told although the leader has joined while the node was down', async () => {
+    const nodes = await cluster();
+    await nodes.join('x', 'a', 'learner');
+    nodes.crash('x');
+    await nodes.ended(nodes.node('a').members.remove('x'));
+    await nodes.join('c', 'a', 'voter');
+    await nodes.ended(nodes.node('a').members.transferLeadership('c'));
+    nodes.connects = false;
+    nodes.launch('x', 'new', []);
+    await nodes.pass(1000);
+    expect(nodes.node('x').isRemoved).toBe(true);
+  });
+
   it('a node is told if its snapshot is later than its removal', async () => {
     const nodes = await cluster();
     await nodes.join('x', 'a', 'learner');
@@ -56,6 +69,22 @@ describe.each(engineNames)('%s', (engine) => {
       expect(await isToldOfRemoval(nodes, 'a')).toBe(false);
     },
   );
+});
+
+it('a Paxos follower does not report a removal that too few of the new voters have', async () => {
+  const nodes = new AddressedNodes('paxos');
+  await nodes.found(['a', 'b', 'c', 'd', 'x']);
+  await nodes.ended(nodes.node('a').members.transferLeadership('a'));
+  await nodes.pass(200);
+  nodes.lagging.add('c').add('d');
+  nodes
+    .node('a')
+    .members.remove('x')
+    .catch(() => undefined);
+  await nodes.pass(300);
+  expect(nodes.node('b').members.known().members).toHaveLength(4);
+  expect(await isToldOfRemoval(nodes, 'b')).toBe(false);
+  expect(nodes.node('a').status().engine.isMembershipPending).toBe(true);
 });
 
 /** Restarts x without connections, and returns whether it refuses calls as removed after it has probed one member. */
