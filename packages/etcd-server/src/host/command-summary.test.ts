@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import {
+  encodeCheckpointLeases,
   encodeCompact,
   encodeDeleteRange,
   encodePut,
@@ -7,6 +8,10 @@ import {
 } from '../../test/kv/support/encoders.js';
 import { encodeTransaction } from '../kv/index.js';
 import { describeCommand } from './command-summary.js';
+
+const compare = { key: 'a', target: 'modRevision', result: 'equal', value: 2 } as const;
+const put = { type: 'put', key: 'a', value: '1' } as const;
+const read = { type: 'range', key: 'b' } as const;
 
 it.each([
   ['put "color" = "green"', encodePut({ key: 'color', value: 'green' })],
@@ -18,6 +23,15 @@ it.each([
       success: [{ type: 'put', key: 'color', value: 'blue' }],
     }),
   ],
+  [
+    'put "a" = "1" and 1 other operation if 2 conditions are true',
+    encodeTransaction({ compares: [compare, compare], success: [read, put], failure: [read, read] }),
+  ],
+  [
+    'do nothing if 1 condition is true, otherwise put "a" = "1"',
+    encodeTransaction({ compares: [compare], failure: [put] }),
+  ],
+  ['save the remaining time of 1 lease', encodeCheckpointLeases([{ id: 9n, index: 1, usedMs: 2 }])],
   ['compact at revision 2', encodeCompact(2)],
   ['revoke lease 9', encodeRevokeLease(9n)],
   [`put "k" = "${'v'.repeat(40)}…"`, encodePut({ key: 'k', value: 'v'.repeat(100_000) })],

@@ -22,7 +22,7 @@ export function describeCommand(data: Uint8Array): string {
       case 'revokeLease':
         return `revoke lease ${command.id.toString(16)}`;
       case 'checkpointLeases':
-        return `store checkpoints of ${command.checkpoints.length} leases`;
+        return `save the remaining time of ${amount(command.checkpoints.length, 'lease')}`;
       case 'setAlarm':
         return `${command.active ? 'raise' : 'clear'} the alarm ${command.alarm.type}`;
       // Omits the metadata entries, because they contain password hashes.
@@ -32,18 +32,28 @@ export function describeCommand(data: Uint8Array): string {
         return transactionSummary(command.transaction);
     }
   } catch {
-    return `an invalid command of ${data.length} bytes`;
+    return `an invalid command of ${amount(data.length, 'byte')}`;
   }
 }
 
-function transactionSummary({ compares, success, failure }: Required<Transaction<Uint8Array>>): string {
-  const [operation] = success;
-  const condition =
-    compares.length === 0
-      ? ''
-      : ` if ${compares.length} condition${compares.length > 1 ? 's are true' : ' is true'}`;
-  if (operation !== undefined && success.length === 1) return `${operationSummary(operation)}${condition}`;
-  return `transaction of ${success.length} or ${failure.length} operations${condition}`;
+/** Describes both branches, because the log does not say which one ran. Omits a failure branch that only reads. */
+function transactionSummary({ compares = [], success = [], failure = [] }: Transaction<Uint8Array>): string {
+  if (compares.length === 0) return branchSummary(success);
+  const condition = `${amount(compares.length, 'condition')} ${compares.length === 1 ? 'is' : 'are'} true`;
+  const otherwise = failure.some(isWrite) ? `, otherwise ${branchSummary(failure)}` : '';
+  return `${branchSummary(success)} if ${condition}${otherwise}`;
+}
+
+/** Names the first write, or else the first read, and counts the other operations. */
+function branchSummary(operations: readonly Operation<Uint8Array>[]): string {
+  const named = operations.find(isWrite) ?? operations[0];
+  if (named === undefined) return 'do nothing';
+  const others = operations.length === 1 ? '' : ` and ${amount(operations.length - 1, 'other operation')}`;
+  return `${operationSummary(named)}${others}`;
+}
+
+function isWrite({ type }: Operation<Uint8Array>): boolean {
+  return type === 'put' || type === 'deleteRange';
 }
 
 function operationSummary(operation: Operation<Uint8Array>): string {
@@ -59,6 +69,10 @@ function operationSummary(operation: Operation<Uint8Array>): string {
     case 'transaction':
       return 'nested transaction';
   }
+}
+
+function amount(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 /** Returns the start of a key or value, for messages. */
