@@ -27,9 +27,9 @@ export interface NodeViewDocument {
   readonly reason?: string | undefined;
   /** Time of its last response in milliseconds since 1970. */
   readonly lastAnswerMs?: number;
-  /** Number of requests that the gateway has sent to it. */
+  /** Number of requests for which the gateway has chosen it. Requests with `?node=` do not count. */
   readonly picks: number;
-  /** Number of these requests that are in flight. */
+  /** Number of requests to it that are in flight. */
   readonly inFlight: number;
   /** State of the node in the gateway's balancer, and its share of the reads. Absent while it is not a member. */
   readonly balance?:

@@ -215,7 +215,7 @@ const clients = {
     panel: 'Gateway requests',
   }),
   synod_gateway_node_healthy: gauge('Whether a gateway sends reads to a node.', { labels: ['node'] }),
-  synod_gateway_picks_total: counter('Requests that a gateway sent to a node.', {
+  synod_gateway_picks_total: counter('Requests for which a gateway chose a node.', {
     labels: ['node'],
     panel: 'Balancer picks',
   }),
