@@ -53,7 +53,7 @@ const order = Object.keys(sources);
 export function describeStep(step: Step, engine: EngineKind): readonly Explanation[] {
   const events = [...step.events].sort((a, b) => order.indexOf(a.type) - order.indexOf(b.type));
   const sentences = [
-    ...step.notes.map((text) => ({ text })),
+    ...step.notes.map((note) => ({ text: engine === 'paxos' ? withBallots(note) : note })),
     ...events.flatMap((event) => {
       const text =
         describePhase1(event, engine) ??
@@ -71,6 +71,11 @@ export function describeStep(step: Step, engine: EngineKind): readonly Explanati
 export function isHeartbeatStep({ events, notes, sent, received }: Step): boolean {
   if (events.length + notes.length > 0 || sent.length + received.length === 0) return false;
   return [...sent, ...received].every(({ message }) => isHeartbeat(message));
+}
+
+// A node's log output calls a ballot a term, and writes it as a plain number.
+function withBallots(note: string): string {
+  return formatBallots(note.replace(/\bterm (?=\d)/g, 'ballot '));
 }
 
 function sourcesOf(event: EngineEvent, step: Step): Sources {
