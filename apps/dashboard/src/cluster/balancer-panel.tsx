@@ -5,6 +5,7 @@ import { Panel } from '../components/containers.js';
 import { Refusal, Select } from '../components/fields.js';
 import { TrafficReason } from '../components/traffic-reason.js';
 import { formatAmount } from '../formatting.js';
+import { storeOf } from '../gateway/cluster-view.js';
 import type { ClusterDocument, SampleDocument } from '../gateway/documents.js';
 import { type RequestProblem, send } from '../gateway/gateway-requests.js';
 
@@ -42,6 +43,12 @@ export function BalancerPanel({
         })}
       </ul>
       <StrategyChoice {...cluster.gateway} />
+      {total === 0 && (
+        <p class="empty">
+          No client has read through this gateway recently, so all shares are 0.
+          {storeOf(cluster) === 'served' && ' Press Get, or select “steady traffic” at the top.'}
+        </p>
+      )}
     </Panel>
   );
 }
