@@ -81,7 +81,8 @@ describe('the page', () => {
     gateway.isEmbedded = true;
     const page = await open();
     await page.getByRole('button', { name: 'Members…' }).waitFor();
-    expect(await page.getByText(/Keys…|Try it|steady traffic|Committed log/).count()).toBe(0);
+    expect(await page.getByText(/Keys…|Try it|steady traffic|Committed log|colour/).count()).toBe(0);
+    expect(gateway.copyReads).toBe(0);
     expect(await accessibilityProblems(page)).toEqual([]);
   });
 
@@ -104,6 +105,7 @@ describe('the page', () => {
       'n1 30',
     ]);
     expect(await page.locator('.shares li').allTextContents()).toEqual(['n175 %', 'n225 %', 'n30 %']);
+    expect(await page.getByText('No client has read').count()).toBe(0);
   });
 
   it('shows findings and events on the first screen of a phone, and passes the checks of axe', async () => {
@@ -311,8 +313,60 @@ describe('requests to the cluster', () => {
     await page.getByLabel('Value').fill(markup);
     await page.getByRole('button', { name: 'Put' }).click();
     await page.getByText(`Put colour = ${markup}`).waitFor();
+    await card(page, 'n1').getByText(markup).waitFor();
     expect(await page.locator('img').count()).toBe(0);
     expect(problems).toEqual([]);
+  });
+});
+
+describe('the copies of a key', () => {
+  it.each([360, 1366])(
+    'keep their size with long and binary values at a width of %i pixels',
+    async (width) => {
+      gateway.addNodes('n4', 'n5');
+      const page = await open({ viewport: { width, height: 768 } });
+      const sizes = () =>
+        page
+          .locator('.is-try, .node, .copy')
+          .evaluateAll((all) => all.map((each) => [each.scrollWidth, each.clientHeight]));
+      await card(page, 'n5').getByText('not set').waitFor();
+      const before = await sizes();
+      gateway.values.set('colour', '\0\x01\x02');
+      await card(page, 'n5').getByText('binary, 3 bytes').waitFor();
+      expect(await sizes()).toEqual(before);
+      const key = 'k'.repeat(500);
+      gateway.values.set(key, `${'W'.repeat(99)}\n`.repeat(1000));
+      await page.getByLabel('Key').fill(key);
+      await page.getByRole('button', { name: 'Get' }).click();
+      await card(page, 'n5').getByText('WWW').waitFor();
+      expect(await sizes()).toEqual(before);
+      expect(await overflow(page)).toBeLessThanOrEqual(0);
+    },
+  );
+
+  it('are neither shown nor requested after a refusal, until a get succeeds', async () => {
+    gateway.values.set('colour', 'secret');
+    const page = await open();
+    await card(page, 'n1').getByText('secret').waitFor();
+    gateway.keyProblem = { status: 401, error: { code: 'UNAUTHORIZED', message: 'permission denied' } };
+    await card(page, 'n1').getByText('no access').waitFor();
+    const { copyReads } = gateway;
+    await page.getByRole('button', { name: 'Get' }).click();
+    for (let polls = 0; polls < 4; polls++) await page.waitForResponse('**/v1/explain');
+    expect(gateway.copyReads).toBe(copyReads);
+    expect(await page.content()).not.toContain('secret');
+    gateway.keyProblem = undefined;
+    await page.getByRole('button', { name: 'Get' }).click();
+    await card(page, 'n1').getByText('secret').waitFor();
+  });
+
+  it('are not requested before a login', async () => {
+    const cluster = await fetch(`${url}v1/cluster`);
+    gateway.clusterText = (await cluster.text()).replaceAll('"program"', '"needsLogin":true,"program"');
+    const page = await open();
+    await card(page, 'n1').getByText('no access').waitFor();
+    for (let polls = 0; polls < 2; polls++) await page.waitForResponse('**/v1/cluster');
+    expect(gateway.copyReads).toBe(0);
   });
 });
 
@@ -338,7 +392,7 @@ describe('faults', () => {
     'move no button at a width of %i pixels, and mark what is outdated',
     async (width) => {
       const page = await open({ viewport: { width, height: 768 } });
-      const buttons = page.getByRole('button', { name: /Kill|Restart|Pause|Inject|Heal all/ });
+      const buttons = page.getByRole('button', { name: /Kill|Restart|Pause|Cut off|Put|Inject|Heal all/ });
       const places = () =>
         buttons.evaluateAll((all) => all.map((each) => each.getBoundingClientRect().toJSON()));
       await page.getByText('Live').waitFor();
@@ -354,7 +408,7 @@ describe('faults', () => {
       await page.getByText('3 findings').waitFor();
       await card(page, 'n2').getByText('Down').waitFor();
       expect(await places()).toEqual(before);
-      expect(await card(page, 'n2').textContent()).toContain('last known');
+      expect(await card(page, 'n2').locator('.term').textContent()).toContain('last known');
       expect(await card(page, 'n3').textContent()).not.toContain('last known');
     },
   );
@@ -448,9 +502,9 @@ describe('faults', () => {
     gateway.faultsEnabled = false;
     const page = await open();
     await card(page, 'n2').waitFor();
-    expect(await page.getByRole('button', { name: /Kill|Restart|Pause|Partition|Inject|Heal/ }).count()).toBe(
-      0,
-    );
+    expect(
+      await page.getByRole('button', { name: /Kill|Restart|Pause|Cut off|Partition|Inject|Heal/ }).count(),
+    ).toBe(0);
   });
 });
 
@@ -574,7 +628,7 @@ describe('a failing gateway', () => {
     await gateway.stop();
     await page.getByText('Disconnected').waitFor();
     await page.getByRole('heading', { name: 'Unknown' }).waitFor();
-    await card(page, 'n2').getByText('last known').waitFor();
+    await card(page, 'n2').locator('.term').getByText('last known').waitFor();
     expect(await page.locator('[data-node]').count()).toBe(3);
     await page.getByRole('button', { name: 'Put' }).click();
     await page.getByText('GATEWAY_UNREACHABLE').waitFor();

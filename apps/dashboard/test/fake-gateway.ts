@@ -55,6 +55,8 @@ export class FakeGateway {
   /** The workers of the demo, if there are any. */
   workers: object | undefined;
   revision = 1;
+  /** Number of requests for a node's copy of a key. */
+  copyReads = 0;
 
   readonly #server = http.createServer((request, response) => void this.#handle(request, response));
   readonly #startedAtMs = Date.now();
@@ -109,6 +111,7 @@ export class FakeGateway {
       return sendJson(response, 409, { error: { code: 'PROCESS_STATE', message: 'not now' } });
     }
     if (pathname === '/v1/cluster/events') return this.#openStream(response);
+    if (pathname === '/v1/history') return this.#sendHistory(searchParams.get('key') ?? '', response);
     if (pathname.startsWith('/v1/kv/'))
       return this.#handleKeyRequest(request.method ?? 'GET', pathname, body, response);
     if (pathname === '/v1/balancer') {
@@ -138,6 +141,16 @@ export class FakeGateway {
     response.write(': hello\n\n');
     this.#streams.add(response);
     response.on('close', () => this.#streams.delete(response));
+  }
+
+  #sendHistory(key: string, response: http.ServerResponse): void {
+    this.copyReads += 1;
+    const { keyProblem, revision } = this;
+    if (keyProblem !== undefined) return sendJson(response, keyProblem.status, { error: keyProblem.error });
+    const value = this.values.get(key);
+    const valueBase64 = Buffer.from(value ?? '').toString('base64');
+    const changes = value === undefined ? [] : [{ type: 'put', value, valueBase64, modRevision: revision }];
+    sendJson(response, 200, { changes, revision });
   }
 
   #handleKeyRequest(method: string, pathname: string, body: string, response: http.ServerResponse): void {

@@ -149,12 +149,14 @@ describe('the dashboard of a real cluster', () => {
     };
     for (const [step, body] of Object.entries(steps))
       await fetch(new URL(`/v3/auth/${step}`, cluster.url), { method: 'POST', body: JSON.stringify(body) });
+    await page.locator('.copy', { hasText: 'no access' }).nth(2).waitFor();
     await page.getByLabel('Password').fill('wrong');
     await page.getByRole('button', { name: 'Log in' }).click();
     await page.getByText('invalid user ID or password').waitFor();
     await page.getByLabel('Password').fill('secret');
     await page.getByRole('button', { name: 'Log in' }).click();
     await page.getByLabel('Password').waitFor({ state: 'detached' });
+    await page.locator('.copy', { hasText: 'blue' }).nth(2).waitFor();
     await press('Put', 'as', 'root');
     await page.locator('.is-log tbody').getByText('put "as" = "root"').waitFor();
     await page.getByRole('button', { name: 'Members…' }).click();

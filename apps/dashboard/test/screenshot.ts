@@ -30,9 +30,11 @@ export async function takeScreenshots(folder: string): Promise<void> {
     await page.goto(url);
     await page.getByText('3 of 3 nodes up').waitFor();
     await page.getByLabel('steady traffic').check();
+    await page.getByRole('button', { name: 'Put' }).click();
+    await page.getByText('Put colour = teal').waitFor();
     await disturbWorkers(page);
     // A busy machine causes findings of its own.
-    await page.locator('[data-verdict="healthy"]').waitFor();
+    await page.locator('[data-verdict="healthy"]').waitFor({ timeout: 120_000 });
     await page.evaluate(() => (document.activeElement as HTMLElement | null)?.blur());
     await page.evaluate(() => scrollTo(0, 0));
     fs.mkdirSync(folder, { recursive: true });

@@ -1,6 +1,6 @@
 /** The page of the live cluster: holds the state, updates it, and arranges the panels. */
 import type { RenderableProps } from 'preact';
-import { useEffect, useErrorBoundary, useReducer } from 'preact/hooks';
+import { useEffect, useErrorBoundary, useReducer, useState } from 'preact/hooks';
 import { DialogButton } from '../components/containers.js';
 import { PackageName } from '../components/marks.js';
 import { PageHeader } from '../components/page-header.js';
@@ -15,13 +15,14 @@ import { ClientsPanel } from './clients-panel.js';
 import { type DashboardState, initialState, type Link, linkOf, reduce } from './dashboard-state.js';
 import { FaultBar, type FaultControl, useFaultControl } from './fault-bar.js';
 import { Jobs, KeyBrowser } from './key-browser.js';
+import { useKeyCopies } from './key-copies.js';
 import { LogLegend, logWindowOf } from './log-strip.js';
 import { LogTailPanel } from './log-tail.js';
 import { LoginForm } from './login-form.js';
 import { MembersButton } from './members-dialog.js';
 import { NetworkMap } from './network-map.js';
 import { NodeCard } from './node-card.js';
-import { TryBox } from './try-box.js';
+import { TryRow } from './try-row.js';
 import { VerdictBanner } from './verdict-banner.js';
 import { WorkersPanel } from './workers-panel.js';
 
@@ -91,7 +92,6 @@ function Panels({ state, cluster }: PanelsProperties) {
       <ChartsPanel samples={samples} nodes={cluster.nodes.map(({ id }) => id)} />
       <EventTimeline items={state.timeline} isStreamed={state.streaming} />
       <BalancerPanel cluster={cluster} samples={samples} />
-      {hasKeys && <TryBox verdict={diagnosis?.verdict} />}
       {hasKeys && <LogTailPanel cluster={cluster} />}
     </main>
   );
@@ -99,12 +99,16 @@ function Panels({ state, cluster }: PanelsProperties) {
 
 function Nodes({ state, cluster, control }: PanelsProperties & { readonly control: FaultControl }) {
   const logWindow = logWindowOf(cluster.nodes.map(({ status }) => status?.engine));
+  const hasKeys = state.store === 'served';
+  const [key, setKey] = useState('colour');
+  const [allowedReads, setAllowedReads] = useState(0);
+  const copies = useKeyCopies(cluster, hasKeys ? key : undefined, allowedReads);
   return (
     <section class="is-nodes" aria-labelledby="nodes-title">
       <div class="section-line">
         <h2 id="nodes-title">Nodes</h2>
         <MembersButton cluster={cluster} />
-        {state.store === 'served' && (
+        {hasKeys && (
           <DialogButton label="Keys…" title="Key browser">
             <KeyBrowser />
           </DialogButton>
@@ -117,6 +121,14 @@ function Nodes({ state, cluster, control }: PanelsProperties & { readonly contro
         <LogLegend />
       </div>
       {cluster.workers && <NodePackages engine={engineOf(cluster) ?? 'raft'} />}
+      {hasKeys && (
+        <TryRow
+          verdict={state.diagnosis?.verdict}
+          initialKey={key}
+          onKey={setKey}
+          onRead={() => setAllowedReads(allowedReads + 1)}
+        />
+      )}
       <ul class="nodes">
         {cluster.nodes.map((node) => (
           <NodeCard
@@ -124,6 +136,7 @@ function Nodes({ state, cluster, control }: PanelsProperties & { readonly contro
             node={node}
             cluster={cluster}
             logWindow={logWindow}
+            copies={copies}
             isLost={linkOf(state) === 'lost'}
             findings={state.diagnosis?.findings ?? []}
             control={control}

@@ -32,15 +32,13 @@ const dragPixelsMin = 5;
 /** Panel with the map. */
 export function NetworkMap({ cluster, findings, control }: NetworkMapProperties) {
   const [dragged, setDragged] = useState<Place>();
-  const partitioned = control.active.find(({ id }) => id === 'partition')?.nodes ?? [];
+  const { partitioned } = control;
   const places = arrange(cluster, partitioned).map((place) =>
     place.node.id === dragged?.node.id ? { ...dragged, node: place.node } : place,
   );
 
   async function move(id: string, isPartitioned: boolean): Promise<void> {
-    const nodes = isPartitioned ? [...partitioned, id] : partitioned.filter((other) => other !== id);
-    if (isPartitioned !== partitioned.includes(id))
-      await (nodes.length === 0 ? control.heal('partition') : control.inject({ type: 'partition', nodes }));
+    await control.setPartitioned(id, isPartitioned);
     setDragged(undefined);
   }
 

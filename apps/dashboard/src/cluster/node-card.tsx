@@ -1,6 +1,6 @@
 /**
- * Card of one node: its role and the reason for it, its log, the replication progress of its peers, and buttons to pause,
- * kill and restart it.
+ * Card of one node: its role and the reason for it, its copy of a key, its log, the replication progress of its peers,
+ * and buttons to cut it off, pause, kill and restart it.
  */
 
 import type { EngineStatus, PeerProgress } from '@synod/core';
@@ -11,6 +11,7 @@ import { formatBallots, formatBytes, formatCount, formatDuration, formatTerm } f
 import { linkBetween } from '../gateway/cluster-view.js';
 import type { ClusterDocument, Finding, NodeViewDocument } from '../gateway/documents.js';
 import { type FaultControl, ProcessButton } from './fault-bar.js';
+import { isOutOfDate, type KeyCopies } from './key-copies.js';
 import { LogStrip, type LogWindow } from './log-strip.js';
 import { FindingBadge } from './verdict-banner.js';
 
@@ -18,6 +19,8 @@ interface NodeCardProperties {
   readonly node: NodeViewDocument;
   readonly cluster: ClusterDocument;
   readonly logWindow: LogWindow;
+  /** Absent if the nodes serve no keys. */
+  readonly copies: KeyCopies | undefined;
   readonly findings: readonly Finding[];
   readonly control: FaultControl;
   /** Whether the gateway does not respond. */
@@ -25,7 +28,15 @@ interface NodeCardProperties {
 }
 
 /** The card of one node. */
-export function NodeCard({ node, cluster, logWindow, findings, control, isLost }: NodeCardProperties) {
+export function NodeCard({
+  node,
+  cluster,
+  logWindow,
+  copies,
+  findings,
+  control,
+  isLost,
+}: NodeCardProperties) {
   const status = node.status?.engine;
   const displayedState = displayedStateOf(node, control.active, findings);
   const ownFindings = findings.filter(
@@ -33,9 +44,10 @@ export function NodeCard({ node, cluster, logWindow, findings, control, isLost }
   );
   const isOutdated = displayedState === 'leader' && cluster.leader !== node.id;
   const isLastKnown = isLost || !node.reachable || displayedState === 'paused';
+  const isPartitioned = control.partitioned.includes(node.id);
   return (
     <li
-      class={`node is-${displayedState} ${isOutdated ? 'is-outdated' : ''}`}
+      class={`node is-${displayedState} ${isOutdated ? 'is-outdated' : ''} ${isPartitioned ? 'is-cut-off' : ''}`}
       data-node={node.id}
       data-state={displayedState}
     >
@@ -58,6 +70,7 @@ export function NodeCard({ node, cluster, logWindow, findings, control, isLost }
             </span>
           )}
         </div>
+        {copies !== undefined && <Copy id={node.id} copies={copies} />}
         {status !== undefined && <LogStrip status={status} shown={logWindow} />}
         {status !== undefined && <Indexes status={status} />}
         <ScrollBox labelledBy={`node-${node.id}-title`}>
@@ -84,12 +97,34 @@ export function NodeCard({ node, cluster, logWindow, findings, control, isLost }
         <span class="process">{describeProcess(node)}</span>
         {cluster.gateway.faultsEnabled && node.process !== undefined && (
           <span class="toolbar">
+            <CutOffButton node={node} control={control} />
             <PauseButton node={node} control={control} />
             <ProcessButton id={node.id} process={node.process} control={control} />
           </span>
         )}
       </div>
     </li>
+  );
+}
+
+function Copy({ id, copies }: { readonly id: string; readonly copies: KeyCopies }) {
+  const copy = copies.byNode.get(id);
+  const isOld = copy !== undefined && isOutOfDate(copy, copies);
+  const placeholder = copies.isRefused ? 'no access' : 'unknown';
+  return (
+    <p class={`copy ${isOld ? 'is-out-of-date' : ''}`}>
+      <code class="copy-key" title={copies.key}>
+        {copies.key}:
+      </code>{' '}
+      {copy === undefined || copy.isDescription ? (
+        <em class="copy-value">{copy?.text ?? placeholder}</em>
+      ) : (
+        <code class="copy-value" title={copy.text}>
+          {copy.text}
+        </code>
+      )}{' '}
+      {(isOld || copy?.isLastKnown) && <span class="copy-state">{isOld ? 'out of date' : 'last known'}</span>}
+    </p>
   );
 }
 
@@ -181,8 +216,25 @@ function describeLag(peer: PeerProgress, behind: number): string {
 function describeProcess({ reachable, url, process, status }: NodeViewDocument): string {
   if (!reachable || status === undefined) return process?.state === 'starting' ? `pid ${process.pid}` : url;
   const freeBytes = status.signals?.disk.freeBytes;
-  const disk = freeBytes === undefined ? '' : ` · ${formatBytes(freeBytes)} free`;
+  // Non-breaking spaces keep the free space on one line if the text wraps.
+  const disk = freeBytes === undefined ? '' : ` · ${formatBytes(freeBytes).replace(' ', '\u00a0')}\u00a0free`;
   return `pid ${status.pid} · up ${formatDuration(status.uptimeMs)}${disk}`;
+}
+
+function CutOffButton({ node, control }: Pick<NodeCardProperties, 'node' | 'control'>) {
+  const isPartitioned = control.partitioned.includes(node.id);
+  const label = isPartitioned ? 'Reconnect' : 'Cut off';
+  return (
+    <button
+      type="button"
+      class={`cut-off ${isPartitioned ? 'is-primary' : ''}`}
+      aria-label={`${label} ${node.id}`}
+      title="Moves the node to the other side of a network partition. Nodes that are cut off still reach each other."
+      onClick={() => void control.setPartitioned(node.id, !isPartitioned)}
+    >
+      {label}
+    </button>
+  );
 }
 
 function PauseButton({ node, control }: Pick<NodeCardProperties, 'node' | 'control'>) {

@@ -1,8 +1,8 @@
-/** Panel for requests to the cluster: puts, gets or deletes a key and shows the result. */
+/** Row for requests to the cluster: puts, gets or deletes a key and shows the result. */
 
 import { useEffect, useState } from 'preact/hooks';
 import { Button } from '../components/button.js';
-import { Panel } from '../components/containers.js';
+import { ScrollBox } from '../components/containers.js';
 import { Checkbox, TextField } from '../components/fields.js';
 import { formatCount, formatLatency, shorten } from '../formatting.js';
 import type { ExplainDocument } from '../gateway/documents.js';
@@ -14,13 +14,18 @@ import {
   requestKey,
 } from '../gateway/gateway-requests.js';
 
-interface TryBoxProperties {
+interface TryRowProperties {
   readonly verdict: ExplainDocument['verdict'] | undefined;
+  readonly initialKey: string;
+  /** Called with the key of each request, unless it is empty. */
+  readonly onKey: (key: string) => void;
+  /** Called after a get that the user was allowed to make. */
+  readonly onRead: () => void;
 }
 
-/** Panel for requests to the cluster. */
-export function TryBox({ verdict }: TryBoxProperties) {
-  const [key, setKey] = useState('colour');
+/** Row for requests to the cluster. */
+export function TryRow({ verdict, initialKey, onKey, onRead }: TryRowProperties) {
+  const [key, setKey] = useState(initialKey);
   const [value, setValue] = useState('teal');
   const [isStale, setStale] = useState(false);
   const [running, setRunning] = useState<Operation>();
@@ -34,14 +39,17 @@ export function TryBox({ verdict }: TryBoxProperties) {
 
   async function run(operation: Operation): Promise<void> {
     setRunning(operation);
+    if (key !== '') onKey(key);
     const consistency = isStale ? 'stale' : 'linearizable';
     const received = await requestKey({ operation, key, value, consistency });
     setRunning(undefined);
     setResult(received);
+    if (operation === 'get' && received.type !== 'problem') onRead();
   }
 
   return (
-    <Panel name="try" title="Try it">
+    <div class="panel is-try">
+      <h3 id="try-title">Try it</h3>
       <form
         class="try"
         onSubmit={(event) => {
@@ -69,15 +77,21 @@ export function TryBox({ verdict }: TryBoxProperties) {
         </div>
       </form>
       <div class="request-result" role="status" aria-live="polite" aria-busy={running !== undefined}>
-        <Result result={result} />
+        <ScrollBox labelledBy="try-title">
+          <Result result={result} />
+        </ScrollBox>
       </div>
-    </Panel>
+    </div>
   );
 }
 
 function Result({ result }: { readonly result: KeyValueResult | undefined }) {
   if (result === undefined)
-    return <p class="empty">A put succeeds when a majority of the nodes has stored it.</p>;
+    return (
+      <p class="empty">
+        A put succeeds when a majority of the nodes has stored it. Each node shows its own copy.
+      </p>
+    );
   if (result.type === 'problem') return <Problem problem={result} />;
   const { revision, modRevision, node, latencyMs } = result;
   const facts = [
@@ -101,7 +115,7 @@ function Outcome({ result }: { readonly result: KeyValueAnswer }) {
   return (
     <p class="outcome">
       {result.operation === 'put' ? 'Put' : 'Got'} {key} ={' '}
-      <code title={result.value}>{shorten(result.value ?? '', 120)}</code>
+      <code title={result.value}>{shorten(result.value ?? '', 40)}</code>
     </p>
   );
 }
@@ -109,13 +123,13 @@ function Outcome({ result }: { readonly result: KeyValueAnswer }) {
 function Problem({ problem }: { readonly problem: RequestProblem }) {
   return (
     <>
-      <p class="outcome is-problem">
-        <code>{problem.code}</code> {problem.message}
-      </p>
       <p class="facts">
         {problem.effect === 'none'
           ? 'The request had no effect.'
           : 'The request may have taken effect: read the key to find out.'}
+      </p>
+      <p class="outcome is-problem">
+        <code>{problem.code}</code> {problem.message}
       </p>
     </>
   );
