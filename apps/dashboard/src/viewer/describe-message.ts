@@ -2,6 +2,7 @@
 import { decodeUtf8, type Entry } from '@synod/core';
 import { formatBallot, type MultiPaxosMessage } from '@synod/paxos';
 import type { RaftMessage } from '@synod/raft';
+import { formatBytes } from '../formatting.js';
 
 const itemsMax = 4;
 const textBytesMax = 40;
@@ -100,7 +101,7 @@ export function describePaxosMessage(message: MultiPaxosMessage): string {
 export function describeEntry({ kind, data }: Entry): string {
   if (kind !== 'command') return kind;
   const isText = data.length <= textBytesMax && data.every((byte) => byte >= 0x20 && byte < 0x7f);
-  return isText ? decodeUtf8(data) : `${data.length} B`;
+  return isText ? decodeUtf8(data) : formatBytes(data.length);
 }
 
 function values(entries: readonly Entry[]): string {
