@@ -16,6 +16,7 @@ it('shows all six packages, and how balancing and delivery react to its controls
   await page.goto(url);
   for (const name of ['core', 'raft', 'paxos', 'transport-ws', 'balancer', 'integrity'])
     await page.getByText(`@synod/${name}`).first().waitFor();
+  await page.getByText('2 of 2 registered').waitFor(patiently);
   await checkBalancing(page);
   await checkDelivery(page);
   await checkLostQuorum(page);
