@@ -31,6 +31,10 @@ it.each([
     'do nothing if 1 condition is true, otherwise put "a" = "1"',
     encodeTransaction({ compares: [compare], failure: [put] }),
   ],
+  [
+    'do nothing if 1 condition is true, otherwise nested transaction',
+    encodeTransaction({ compares: [compare], failure: [{ type: 'transaction', success: [put] }] }),
+  ],
   ['save the remaining time of 1 lease', encodeCheckpointLeases([{ id: 9n, index: 1, usedMs: 2 }])],
   ['compact at revision 2', encodeCompact(2)],
   ['revoke lease 9', encodeRevokeLease(9n)],

@@ -40,7 +40,8 @@ export function describeCommand(data: Uint8Array): string {
 function transactionSummary({ compares = [], success = [], failure = [] }: Transaction<Uint8Array>): string {
   if (compares.length === 0) return branchSummary(success);
   const condition = `${amount(compares.length, 'condition')} ${compares.length === 1 ? 'is' : 'are'} true`;
-  const otherwise = failure.some(isWrite) ? `, otherwise ${branchSummary(failure)}` : '';
+  const onlyReads = failure.every(({ type }) => type === 'range');
+  const otherwise = onlyReads ? '' : `, otherwise ${branchSummary(failure)}`;
   return `${branchSummary(success)} if ${condition}${otherwise}`;
 }
 
