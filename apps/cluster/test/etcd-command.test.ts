@@ -125,7 +125,7 @@ test('the only voter is refused on an empty directory, even if no member can rea
   const wiped = `${existing} --data-dir ${path.join(root, 'wiped')} --listen-peer-urls ${peerUrl(39)}`;
   expect(await startMember(37, wiped).ended).toMatchObject({
     code: 11,
-    stderr: expect.stringContaining('with another disk: join with a new id'),
+    stderr: expect.stringContaining('has already been bootstrapped'),
   });
 });
 
