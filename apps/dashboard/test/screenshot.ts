@@ -29,6 +29,7 @@ export async function takeScreenshots(folder: string): Promise<void> {
     const page = await browser.newPage({ viewport: { width, height: 900 }, deviceScaleFactor: 1 });
     await page.goto(url);
     await page.getByText('3 of 3 nodes up').waitFor();
+    await page.getByText('3 of 3 registered').waitFor();
     await page.getByLabel('steady traffic').check();
     await page.getByRole('button', { name: 'Put' }).click();
     await page.getByText('Put colour = teal').waitFor();
@@ -58,7 +59,7 @@ export async function takeScreenshots(folder: string): Promise<void> {
   }
 }
 
-/** Starts `synod demo`, and returns the address of its dashboard once the workers run. */
+/** Starts `synod demo`, and returns the address of its dashboard. */
 async function startDemo(): Promise<string> {
   const place = ['--port', String(await reservePorts(60)), '--data', await temporaryDirectory('screenshot')];
   const shortLog = ['--snapshot-entries', '200', '--retained-entries', '20'];
