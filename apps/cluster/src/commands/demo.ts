@@ -131,8 +131,13 @@ async function show(cluster: LocalCluster, flags: DemoFlags, onDelay: OnDelay): 
   if (workers !== undefined) startWorkers(workers);
   if (!smoke) printUsage(cluster, flags);
   if (workers === undefined) return;
-  const before = await waitForWorkersToStart(workers).catch(onDelay);
-  if (!smoke || before === undefined) return;
+  await waitForWorkers(workers, 'register', areRegistered).catch(onDelay);
+  if (!smoke) return;
+  const before = await waitForWorkers(
+    workers,
+    'elect a leader, run their jobs and answer requests',
+    areWorking,
+  );
   printWorkers(before);
   if (workers.all.size > 1) await showFailover(workers, before);
   await showDelivery(workers);
@@ -214,17 +219,16 @@ function startWorkers(workers: DemoWorkers): void {
   workers.start();
 }
 
-/** Waits until the workers are at work, except those that a visitor of the dashboard has already killed. */
-function waitForWorkersToStart(workers: DemoWorkers): Promise<WorkersDocument> {
-  return waitForWorkers(
-    workers,
-    'register, elect a leader, run their jobs and answer requests',
-    ({ leader, runs, workers: all }) =>
-      leader !== undefined &&
-      runs > 0 &&
-      all
-        .filter(({ process }) => process.state !== 'stopped')
-        .every(({ addresses, requests, parts }) => addresses.length > 0 && parts > 0 && requests > 0),
+/** Returns whether all workers are in the registry, except those that a visitor of the dashboard has killed. */
+function areRegistered({ workers }: WorkersDocument): boolean {
+  return workers.every(({ process, addresses }) => process.state === 'stopped' || addresses.length > 0);
+}
+
+function areWorking({ leader, runs, workers }: WorkersDocument): boolean {
+  return (
+    leader !== undefined &&
+    runs > 0 &&
+    workers.every(({ addresses, requests, parts }) => addresses.length > 0 && parts > 0 && requests > 0)
   );
 }
 
