@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import type { ClusterDocument } from '../gateway/documents.js';
-import { isOutOfDate, type KeyCopies, readCopies } from './key-copies.js';
+import { isOutOfDate, type KeyCopies, pauseMsAfter, readCopies } from './key-copies.js';
 
 afterEach(() => vi.unstubAllGlobals());
 
@@ -69,4 +69,18 @@ it('names the node in a stale read, and asks no node that is paused, down or sta
   expect(fetchMock.mock.calls.map(([url]) => url)).toEqual([
     'v1/history?key=a%26b&limit=1&consistency=stale&node=n1',
   ]);
+});
+
+it('reads a large value less often, except just after a copy has become out of date', () => {
+  const large = { text: '', isDescription: false, bytes: 1e6, isLastKnown: false };
+  const copiesAt = (...revisions: number[]) => ({
+    key: 'k',
+    isRefused: false,
+    byNode: new Map(
+      revisions.map((revision, at) => [`n${at}`, { ...large, revision, modRevision: revision }]),
+    ),
+  });
+  expect(pauseMsAfter(copiesAt(3, 2), copiesAt(2, 2))).toBe(0);
+  expect(pauseMsAfter(copiesAt(4, 2), copiesAt(3, 2))).toBe(5000);
+  expect(pauseMsAfter(copiesAt(4, 4), copiesAt(4, 2))).toBe(5000);
 });

@@ -61,11 +61,12 @@ export function useKeyCopies(
     if (key === undefined || !isAllowed) return setCopies(undefined);
     const stopping = new AbortController();
     void repeat(pollMs, stopping.signal, async () => {
-      const next = await readCopies(shown.current.cluster, key, shown.current.copies);
+      const before = shown.current.copies;
+      const next = await readCopies(shown.current.cluster, key, before);
       if (stopping.signal.aborted) return;
       setCopies(next);
       if (next.isRefused) stopping.abort();
-      else await limitRate(next);
+      else await new Promise((resolve) => setTimeout(resolve, pauseMsAfter(next, before)));
     });
     return () => stopping.abort();
   }, [key, attempt, isAllowed]);
@@ -117,10 +118,18 @@ function copyOf({ changes: [latest], revision }: HistoryDocument): KeyCopy {
   return { ...stored, text: shorten(value, charactersMax), isDescription: false };
 }
 
-function limitRate({ byNode }: KeyCopies): Promise<void> {
-  const sizes = [...byNode.values()].map(({ bytes, isLastKnown }) => (isLastKnown ? 0 : bytes));
-  const pauseMs = (1000 * Math.max(0, ...sizes)) / bytesPerSecondMax;
-  return new Promise((resolve) => setTimeout(resolve, pauseMs));
+/**
+ * Returns the additional pause that limits the reads of large values. There is none if a copy has just become out of
+ * date, because the write is probably still on its way to that node.
+ */
+export function pauseMsAfter(copies: KeyCopies, before: KeyCopies | undefined): number {
+  if (before !== undefined && countOutOfDate(copies) > countOutOfDate(before)) return 0;
+  const sizes = [...copies.byNode.values()].map(({ bytes, isLastKnown }) => (isLastKnown ? 0 : bytes));
+  return (1000 * Math.max(0, ...sizes)) / bytesPerSecondMax;
+}
+
+function countOutOfDate(copies: KeyCopies): number {
+  return [...copies.byNode.values()].filter((copy) => isOutOfDate(copy, copies)).length;
 }
 
 /** Returns whether another node has applied a later put or deletion of the key. */
