@@ -1,4 +1,7 @@
-/** A store and clients with faults for each test of a file, under fake timers. */
+/**
+ * A store and clients with faults for each test of a file, under fake timers. The hooks are registered only at the first
+ * import in a process, so list a quick test that imports this file in `countingTimers` of vitest.config.ts.
+ */
 import type { Client, ScheduledRun } from '@synod/etcd-client';
 import {
   type Channel,
