@@ -64,7 +64,7 @@ it('duelling proposers: each preempts the other, and then one value is chosen', 
   expect(at(5).step.received[0]?.message).toMatchObject({ type: 'nack', from: 'n2', to: 'n3' });
   expect(at(5).commits).toEqual([0, 0, 0]);
   expect(at(6).history).toContain('n3 confirms the write of v2');
-  expect(at(7).now).toMatch(/n2 refuses ballot \d\.1 to n1: .*n3/);
+  expect(at(7).now).toBe('n2 would not promise a new ballot to n1: there was a recent message from n3');
   expect(at(7).values).toEqual(['v1', 'v2', 'v2']);
   expect(at(8)).toMatchObject({ commits: [1, 1, 1], values: ['v2', 'v2', 'v2'] });
 });

@@ -208,10 +208,11 @@ const duellingProposers: Lesson = {
       until: caughtUp('n2', 'n3'),
       say: 'n3 raises its ballot too, and this time completes both phases without interruption: v2 is chosen.',
     },
+    { act: 'heal-n1-n2', until: all('n1', ({ role }) => role === 'follower') },
     {
-      act: 'heal-n1-n2',
-      until: votes(false, false),
-      say: 'n1 tries a higher ballot again, but in Synod a node refuses that while it hears from a leader.',
+      act: 'campaign-n1',
+      until: votes(false, true),
+      say: 'n1 steps down and asks whether it could win again, but in Synod a node says no while it hears from a leader.',
     },
     {
       act: 'heal-n1-n3',
