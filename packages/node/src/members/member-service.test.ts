@@ -33,14 +33,21 @@ it('promotes a learner although one voter has no disk space to record it', async
   expect(await first.node.members.promote('n4')).toContainEqual({ id: 'n4', role: 'voter' });
 });
 
-it('does not know the effect of a change that a stop interrupts between two steps', async () => {
-  const { node } = await clusterOf(['n1'])('n1');
-  const outcome = node.members.promote('n2').catch((error: unknown) => error);
-  await expect.poll(() => node.members.list()).toContainEqual({ id: 'n2', role: 'learner' });
-  await node.stop();
-  expect(await outcome).toMatchObject({ code: 'CLOSED', effect: 'unknown' });
-  await expect(node.members.promote('n2')).rejects.toMatchObject({ code: 'CLOSED', effect: 'none' });
-});
+it.each(['promote', 'execute'])(
+  '%s reports an unknown effect after a stop between two steps',
+  async (method) => {
+    const { node } = await clusterOf(['n1'])('n1');
+    const change = () =>
+      method === 'promote'
+        ? node.members.promote('n2')
+        : node.members.execute({ type: 'set', id: 'n2', role: 'voter' }, 30_000);
+    const outcome = change().catch((error: unknown) => error);
+    await expect.poll(() => node.members.list()).toContainEqual({ id: 'n2', role: 'learner' });
+    await node.stop();
+    expect(await outcome).toMatchObject({ code: 'CLOSED', effect: 'unknown' });
+    await expect(change()).rejects.toMatchObject({ code: 'CLOSED', effect: 'none' });
+  },
+);
 
 it.each([
   ['the leader', 0],
