@@ -76,7 +76,9 @@ export function otherEpoch(view: ClusterView): Symptom | undefined {
   const [newest] = met;
   if (newest === undefined) return undefined;
   const others = nodesOfOtherEpochs(view);
-  const own = runningMembers(view).filter((id) => !others.includes(id));
+  // A node that reports such a contact runs too, even if its membership does not list it.
+  const running = distinct([...runningMembers(view), ...met.map(({ id }) => id)]);
+  const own = running.filter((id) => !others.includes(id));
   const areMembers = others.every((id) => view.members.includes(id));
   const prevails = view.leader !== undefined && (areMembers || own.length > others.length);
   const us = formatList(own);
