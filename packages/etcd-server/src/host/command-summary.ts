@@ -1,5 +1,6 @@
 /** Describes the commands of the key-value store, for displays of the log. */
 import { isUtf8 } from 'node:buffer';
+import { formatAmount } from '@synod/telemetry/internal';
 import { decodeCommand, type Operation, type Transaction } from '../kv/index.js';
 
 /** Describes a command in a few words. */
@@ -22,7 +23,7 @@ export function describeCommand(data: Uint8Array): string {
       case 'revokeLease':
         return `revoke lease ${command.id.toString(16)}`;
       case 'checkpointLeases':
-        return `save the remaining time of ${amount(command.checkpoints.length, 'lease')}`;
+        return `save the remaining time of ${formatAmount(command.checkpoints.length, 'lease')}`;
       case 'setAlarm':
         return `${command.active ? 'raise' : 'clear'} the alarm ${command.alarm.type}`;
       // Omits the metadata entries, because they contain password hashes.
@@ -32,14 +33,14 @@ export function describeCommand(data: Uint8Array): string {
         return transactionSummary(command.transaction);
     }
   } catch {
-    return `an invalid command of ${amount(data.length, 'byte')}`;
+    return `an invalid command of ${formatAmount(data.length, 'byte')}`;
   }
 }
 
 /** Describes both branches, because the log does not say which one ran. Omits a failure branch that only reads. */
 function transactionSummary({ compares = [], success = [], failure = [] }: Transaction<Uint8Array>): string {
   if (compares.length === 0) return branchSummary(success);
-  const condition = `${amount(compares.length, 'condition')} ${compares.length === 1 ? 'is' : 'are'} true`;
+  const condition = `${formatAmount(compares.length, 'condition')} ${compares.length === 1 ? 'is' : 'are'} true`;
   const onlyReads = failure.every(({ type }) => type === 'range');
   const otherwise = onlyReads ? '' : `, otherwise ${branchSummary(failure)}`;
   return `${branchSummary(success)} if ${condition}${otherwise}`;
@@ -49,7 +50,8 @@ function transactionSummary({ compares = [], success = [], failure = [] }: Trans
 function branchSummary(operations: readonly Operation<Uint8Array>[]): string {
   const named = operations.find(isWrite) ?? operations[0];
   if (named === undefined) return 'do nothing';
-  const others = operations.length === 1 ? '' : ` and ${amount(operations.length - 1, 'other operation')}`;
+  const others =
+    operations.length === 1 ? '' : ` and ${formatAmount(operations.length - 1, 'other operation')}`;
   return `${operationSummary(named)}${others}`;
 }
 
@@ -70,10 +72,6 @@ function operationSummary(operation: Operation<Uint8Array>): string {
     case 'transaction':
       return 'nested transaction';
   }
-}
-
-function amount(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 /** Returns the start of a key or value, for messages. */
