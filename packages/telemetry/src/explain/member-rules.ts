@@ -76,11 +76,11 @@ export function otherEpoch(view: ClusterView): Symptom | undefined {
   const [newest] = met;
   if (newest === undefined) return undefined;
   const others = nodesOfOtherEpochs(view);
-  // A node that reports such a contact runs too, even if its membership does not list it.
-  const running = distinct([...runningMembers(view), ...met.map(({ id }) => id)]);
-  const own = running.filter((id) => !others.includes(id));
+  const ownMembers = runningMembers(view).filter((id) => !others.includes(id));
+  // The nodes that report another epoch may not be members, for example during their removal.
+  const own = ownMembers.length > 0 ? ownMembers : distinct(met.map(({ id }) => id));
   const areMembers = others.every((id) => view.members.includes(id));
-  const prevails = view.leader !== undefined && (areMembers || own.length > others.length);
+  const prevails = view.leader !== undefined && (areMembers || ownMembers.length > others.length);
   const us = formatList(own);
   const them = formatList(others);
   const { replace } = adviceFor(view);
