@@ -401,7 +401,13 @@ it('a correct state machine of 300 kB catches up by a snapshot in time', async (
   };
   const padding = new Uint8Array(300_000);
   const workload = summing(broken((_, sound) => ({ snapshot: () => [...sound.snapshot(), padding] })));
-  const faults = [{ kind: 'kill', atMs: 900, durationMs: 2000, node: 0, seed: 1 }] as const;
+  // The killed node needs a snapshot only if the leader has shortened its log, which depends on the seed. So the other
+  // two nodes request one just before the recovery. At least one of them is a follower.
+  const faults = [
+    { kind: 'kill', atMs: 900, durationMs: 2000, node: 0, seed: 1 },
+    { kind: 'snapshot', atMs: 1999, durationMs: 0, node: 1, seed: 1 },
+    { kind: 'snapshot', atMs: 1999, durationMs: 0, node: 2, seed: 1 },
+  ] as const;
   const script = { seed: 9, nodes: 3, durationMs: 2000, startsAlone: false, faults };
   const { explanation, coverage } = await simulate({ engine, workload, script });
   expect(explanation).toBe('');
