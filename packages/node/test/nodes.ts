@@ -10,6 +10,17 @@ import { settled } from './scripted-engine.js';
 /** The default node ids. */
 export const ids: readonly NodeId[] = ['n1', 'n2', 'n3'];
 
+/** The settings and parts of one start. */
+export interface StartOptions extends TestSettings {
+  readonly transport?: Transport;
+  readonly engineLimits?: EngineLimits;
+  readonly counter?: Counter;
+  readonly storage?: NodeStorage;
+  /** Changes the reopened storage before the node reads it. The next start gets a healthy storage again. */
+  readonly breakStorage?: (storage: MemoryNodeStorage) => void;
+  readonly onCloseError?: (error: Error) => void;
+}
+
 /** Nodes in memory with one manual clock, each started with the given options. */
 export class Nodes {
   readonly clock = new ManualClock();
@@ -21,16 +32,7 @@ export class Nodes {
     this.#engine = engine;
   }
 
-  async start(
-    id: NodeId,
-    options: TestSettings & {
-      readonly transport?: Transport;
-      readonly engineLimits?: EngineLimits;
-      readonly counter?: Counter;
-      readonly storage?: NodeStorage;
-      readonly onCloseError?: (error: Error) => void;
-    } = {},
-  ) {
+  async start(id: NodeId, options: StartOptions = {}) {
     const position = this.storages.size + 1;
     const storage = this.storages.get(id)?.reopen() ?? new MemoryNodeStorage(`${position}`.repeat(32));
     this.storages.set(id, storage);
@@ -38,8 +40,10 @@ export class Nodes {
       engineLimits,
       counter = new Counter(),
       transport = this.network.transport(id),
+      breakStorage,
       ...settings
     } = options;
+    breakStorage?.(storage);
     const engine = engines[this.#engine](engineLimits);
     const parts = { id, storage, transport, engine, clock: this.clock, machine: counter };
     return { id, counter, node: await openTestNode({ ...parts, founders: ids, tickMs: 10, ...settings }) };
@@ -79,6 +83,11 @@ export class Nodes {
 
 /** Returns a running node. */
 export type Started = Awaited<ReturnType<Nodes['start']>>;
+
+/** Stands for an operation of a disk that hangs. */
+export function hang(): Promise<never> {
+  return new Promise(() => {});
+}
 
 /** Stops nodes. */
 export async function stop(nodes: readonly Started[]): Promise<void> {

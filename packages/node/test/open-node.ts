@@ -23,6 +23,7 @@ export interface TestSettings
     | 'addresses'
     | 'wantedVoters'
     | 'join'
+    | 'joinNeedsAdd'
     | 'initialMembers'
     | 'existingCluster'
   > {
