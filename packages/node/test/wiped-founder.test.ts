@@ -1,4 +1,4 @@
-/** The rules that stop a founder that has lost its disk. `empty-disks.slow.test.ts` has the table of all starts. */
+/** The rules that stop a founder that has lost its disk. `empty-disks.slow.test.ts` has a table of more starts. */
 
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { expect, it } from 'vitest';
