@@ -1,7 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { add } from '../../test/counter.js';
+import { add, Counter } from '../../test/counter.js';
 import { settled } from '../../test/scripted-engine.js';
 import { openSolo } from '../../test/single-node.js';
+import { backupBytes } from './backup-format.js';
 import { takeBackup } from './live-backup.js';
 
 it('waits for a command that was committed before it began, however recent the last read was', async () => {
@@ -23,3 +24,18 @@ it('waits for a command that was committed before it began, however recent the l
   node.campaign();
   expect((await backup).header.index).toBe(1);
 });
+
+it.each([false, true])(
+  'refuses a piece that is not bytes (hasLazySnapshots: %s)',
+  async (hasLazySnapshots) => {
+    const counter = Object.assign(new Counter(), { hasLazySnapshots });
+    const { node } = await openSolo({ counter });
+    onTestFinished(() => node.stop());
+    await node.propose(add(1));
+    for (const piece of ['text', new ArrayBuffer(4)]) {
+      Object.assign(counter, { snapshot: () => [piece] });
+      const bytes = takeBackup(node).then((backup) => [...backupBytes(backup)]);
+      await expect(bytes).rejects.toThrow("a piece of the state machine's snapshot");
+    }
+  },
+);
