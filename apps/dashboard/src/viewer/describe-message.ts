@@ -6,6 +6,8 @@ import { formatBytes } from '../formatting.js';
 
 const itemsMax = 4;
 const textBytesMax = 40;
+/** The `slot` of a `prepare` that requests no votes. */
+const noSlot = 0;
 
 /** Describes a message of Raft. */
 export function describeRaftMessage(message: RaftMessage): string {
@@ -51,12 +53,15 @@ export function describePaxosMessage(message: MultiPaxosMessage): string {
         ? 'request to campaign, to transfer the leadership'
         : 'request to campaign, because the receiver has more votes or decisions';
     case 'prepare':
-      return `prepare, ballot ${formatBallot(message.ballot)}, for all slots from ${message.slot}`;
+      return message.slot === noSlot
+        ? `request to wait: ballot ${formatBallot(message.ballot)} still needs the votes of other nodes`
+        : `prepare, ballot ${formatBallot(message.ballot)}, for all slots from ${message.slot}`;
     case 'promise': {
       const votes = message.votes.map(
         (vote) => `${value(vote.entry)} in ballot ${formatBallot(vote.ballot)}`,
       );
-      return `promise, ballot ${formatBallot(message.ballot)}; votes: ${list(votes) || 'none'}`;
+      const withoutVotes = message.next === undefined ? 'none' : 'sent earlier';
+      return `promise, ballot ${formatBallot(message.ballot)}; votes: ${list(votes) || withoutVotes}`;
     }
     case 'nack':
       return `ballot ${formatBallot(message.refused)} refused: ballot ${formatBallot(message.ballot)} was promised`;
