@@ -166,6 +166,16 @@ describe('§5.3 log replication', () => {
     expect(cluster.node('n1').refused.at(-1)).toMatchObject({ code: 'OVERLOADED', effect: 'none' });
   });
 
+  it('refuses a command that fits no message, although entryBytesMax allows it', () => {
+    const limits = { commandBytesMax: 100, messageBytesMax: 132, saveBytesMax: 500, pendingBytesMax: 500 };
+    const cluster = new TestCluster({ limits, entryBytesMax: 200 });
+    cluster.elect('n1');
+    cluster.propose('n1', 'x'.repeat(101), 'x'.repeat(100));
+    cluster.deliverAll();
+    expect(cluster.node('n1').refused).toMatchObject([{ code: 'TOO_LARGE', effect: 'none' }]);
+    expect(cluster.node('n2').commands).toEqual(['x'.repeat(100)]);
+  });
+
   it('a follower refuses proposals and names the leader', () => {
     const cluster = new TestCluster();
     cluster.elect('n1');

@@ -1,5 +1,5 @@
 /** A cluster of Raft engines that tests control step by step. */
-import { encodeUtf8, type NodeId } from '@synod/core';
+import { type EngineStart, encodeUtf8, type NodeId } from '@synod/core';
 import { DiskModel, SteppedCluster } from '@synod/testing';
 import {
   createRaftEngine,
@@ -12,7 +12,7 @@ import {
 export { membersOf } from '@synod/testing';
 
 /** Options of a test cluster. Limits apply to all nodes. */
-export interface TestClusterOptions extends RaftLimits {
+export interface TestClusterOptions extends RaftLimits, Pick<EngineStart, 'limits'> {
   readonly ids?: readonly NodeId[];
   /** Nodes that also run, but are not members at first. */
   readonly spare?: readonly NodeId[];
