@@ -23,6 +23,7 @@ import { type AnonymousConnections, anonymousScheduler, systemScheduler } from '
 import { inSlices } from '../slices.js';
 import { type BufferBudget, freeBytes, type Holder, tooManyResponses } from './buffer-budget.js';
 import { Pieces, stepWeight, weightOf } from './large-messages.js';
+import { isPromiseLike } from './promise-like.js';
 
 /** A method and its implementation. */
 export interface Route extends Method {
@@ -422,7 +423,7 @@ export abstract class ServerCall implements Call, Sink<object>, Holder {
       this.#listener === undefined
         ? (this.route.handler as Unary<object, object>)(request, this)
         : this.#listener.onMessage(request);
-    if (!(result instanceof Promise)) return this.#handled(result);
+    if (!isPromiseLike(result)) return this.#handled(result);
     this.#isHandling = true;
     result.then(
       (response: unknown) => {
