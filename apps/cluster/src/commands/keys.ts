@@ -22,7 +22,10 @@ export function addKeyCommands(program: Command): void {
       .command('put <key> <value>')
       .description('set a key; use - to read the value from standard input'),
   )
-    .addHelpText('after', '\nExample:\n  $ synod put color green\n  $ synod put photo - < photo.jpg')
+    .addHelpText(
+      'after',
+      '\nExample:\n  $ synod put color green\n  $ synod put photo - < photo.jpg\n  $ synod put -- flags -h        (a key or value that begins with a dash)',
+    )
     .action(put);
   addEndpointFlags(program.command('get <key>').description('print the value of a key'))
     .option('--prefix', 'print all keys that begin with <key>, each followed by a line with its value')

@@ -1,4 +1,4 @@
-/** Each command that a message of any package names must exist, and a test must execute it. */
+/** The command line. Each command that a message of any package names must exist, and a test must execute it. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { expect, it } from 'vitest';
@@ -71,6 +71,39 @@ it('the help of the demo begins with the options that a visitor needs', async ()
     '--engine --nodes --workers --port --data --smoke --help',
   );
 });
+
+it.each([
+  'put key -Vabc',
+  'put key -V',
+  'put key --version',
+  'put key -habc',
+  'del -Vabc',
+  'member remove -V',
+])('"%s" is a usage error', async (line) => {
+  await expect(parse(line)).rejects.toMatchObject({ code: 'commander.unknownOption' });
+});
+
+it.each(['-V', '--version'])('%s without a command prints the version', async (line) => {
+  await expect(parse(line)).rejects.toMatchObject({ code: 'commander.version' });
+});
+
+it('accepts a value that begins with a dash after an option, and after --', async () => {
+  const put = await parse('put --token-file -Vfile key -- -Vabc');
+  expect(put?.args).toEqual(['key', '-Vabc']);
+  expect(put?.opts()).toMatchObject({ tokenFile: '-Vfile' });
+});
+
+/** Parses a command line without printing or executing anything, and returns its command. */
+async function parse(line: string): Promise<Command | undefined> {
+  const words = line.split(' ');
+  const program = await createProgram(words[0] ?? '');
+  const command = program.commands.find((each) => each.name() === words[0]);
+  command?.action(() => {});
+  for (const each of [program, ...program.commands, ...(command?.commands ?? [])])
+    each.configureOutput({ writeOut() {}, writeErr() {} });
+  await program.parseAsync(words, { from: 'user' });
+  return command;
+}
 
 /** Returns the product's code without comments, and with concatenated strings joined. */
 function sources(): string {
