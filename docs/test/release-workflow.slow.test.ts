@@ -6,6 +6,7 @@ import { cleanUp, needs, temporaryDirectory } from '@synod/testing/internal/proc
 import { afterEach, expect, it } from 'vitest';
 
 const workflow = readFileSync(new URL('../../.github/workflows/release.yml', import.meta.url), 'utf8');
+const [defaults, ...jobs] = workflow.split(/^ {2}(?=\w+:\n {4}(?:needs|runs-on):)/m);
 const { scripts } = JSON.parse(readFileSync(new URL('../../.config/package.json', import.meta.url), 'utf8'));
 const commit = 'git -c user.name=a -c user.email=a@example.org commit --quiet --allow-empty --message a';
 const unreleased = [commit];
@@ -41,7 +42,6 @@ it(...needs('POSIX', 'a commit with changesets only updates the pull request'), 
 });
 
 it('jobs with rights run no tests that install packages, and publishing waits for those tests', () => {
-  const [defaults, ...jobs] = workflow.split(/^ {2}(?=\w+:\n {4}(?:needs|runs-on):)/m);
   expect(defaults).toContain('permissions:\n  contents: read\n\n');
   const privileged = jobs.filter((job) => /: write|secrets\./.test(job));
   expect(privileged.map((job) => job.split(':')[0])).toEqual(['version', 'publish', 'image', 'site']);
@@ -52,6 +52,18 @@ it('jobs with rights run no tests that install packages, and publishing waits fo
   expect(privileged[1]).toContain('needs: [test, upgrade]');
   expect(privileged[1]).not.toContain(' if:');
   expect(jobs.find((job) => job.startsWith('test:'))).toContain('run: npm test -- --all --long\n');
+});
+
+it('npm is told to trust an environment that only the job publish uses', () => {
+  const inEnvironment = jobs.filter((job) => /^ +(environment|name): npm$/m.test(job));
+  expect(inEnvironment.map((job) => job.split(':')[0])).toEqual(['publish']);
+  const checklist = readFileSync(new URL('../../.github/RELEASING.md', import.meta.url), 'utf8');
+  expect(checklist).toMatch(/^npm trust github .* --environment npm /m);
+  expect(checklist).toMatch(/create the environment `npm`.* only the branch `main`/);
+});
+
+it('every action is pinned to a commit', () => {
+  expect(workflow).not.toMatch(/uses: (?!\S+@[0-9a-f]{40} )/);
 });
 
 it.each([
