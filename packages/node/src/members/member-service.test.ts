@@ -22,6 +22,14 @@ function clusterOf(founders: readonly string[], clock: Clock = systemClock) {
   };
 }
 
+/** Returns a clock that advances in small steps, so that a pause of the process causes no timeout. */
+function steadyClock(): Clock {
+  const clock = new ManualClock();
+  const timer = setInterval(() => clock.advance(10), 0);
+  onTestFinished(() => clearInterval(timer));
+  return clock;
+}
+
 it('promotes a learner although one voter has no disk space to record it', async () => {
   const open = clusterOf(['n1', 'n2', 'n3']);
   const [first, , full] = await Promise.all([open('n1'), open('n2'), open('n3')]);
@@ -36,13 +44,15 @@ it('promotes a learner although one voter has no disk space to record it', async
 it.each(['promote', 'execute'])(
   '%s reports an unknown effect after a stop between two steps',
   async (method) => {
-    const { node } = await clusterOf(['n1'])('n1');
+    const { node } = await clusterOf(['n1'], steadyClock())('n1');
     const change = () =>
       method === 'promote'
         ? node.members.promote('n2')
         : node.members.execute({ type: 'set', id: 'n2', role: 'voter' }, 30_000);
     const outcome = change().catch((error: unknown) => error);
     await expect.poll(() => node.members.list()).toContainEqual({ id: 'n2', role: 'learner' });
+    // The list shows the learner once it is committed, but the first step ends only when it is applied.
+    await node.read(() => undefined);
     await node.stop();
     expect(await outcome).toMatchObject({ code: 'CLOSED', effect: 'unknown' });
     await expect(change()).rejects.toMatchObject({ code: 'CLOSED', effect: 'none' });
@@ -53,9 +63,7 @@ it.each([
   ['the leader', 0],
   ['a follower', 1],
 ] as const)("%s says what a promotion waits for, well before the caller's time limit", async (_, asked) => {
-  const clock = new ManualClock();
-  const timer = setInterval(() => clock.advance(10), 0);
-  onTestFinished(() => clearInterval(timer));
+  const clock = steadyClock();
   const open = clusterOf(['n1', 'n2'], clock);
   const nodes = await Promise.all([open('n1'), open('n2')]);
   const { members } = nodes[asked].node;
