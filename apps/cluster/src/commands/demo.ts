@@ -70,7 +70,7 @@ names of certificates and tokens, {id} is replaced by the id of a node, or by ga
 Example:
   $ synod demo --engine paxos --nodes 5
   $ synod demo --bare --data ./synod-data
-  $ synod put color green        (in another terminal)
+  $ synod put colour green        (in another terminal)
 
 Ctrl-C stops everything. Start again with the same --data to continue, with the same number of nodes.`;
 
@@ -327,8 +327,8 @@ function printUsage(cluster: LocalCluster, { bare, allowFaults, data }: DemoFlag
 
 function printAddresses({ gateway, identity, clientUrls }: LocalCluster, allowsFaults: boolean): void {
   for (const [id, url] of clientUrls) printLine(`  node ${id.padEnd(5)} ${url}`);
-  printLine(`  write      curl -X PUT --data-binary green ${gateway.url}/v1/kv/color`);
-  printLine(`  read       curl ${gateway.url}/v1/kv/color`);
+  printLine(`  write      curl -X PUT --data-binary green ${gateway.url}/v1/kv/colour`);
+  printLine(`  read       curl ${gateway.url}/v1/kv/colour`);
   if (!allowsFaults) return;
   const kill = `curl -X POST ${gateway.url}/v1/faults/${identity.nodes[0]}/kill`;
   printLine(`  kill       ${kill}    ${paint.dim('(and …/restart)')}`);

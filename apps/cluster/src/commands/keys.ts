@@ -24,7 +24,7 @@ export function addKeyCommands(program: Command): void {
   )
     .addHelpText(
       'after',
-      '\nExample:\n  $ synod put color green\n  $ synod put photo - < photo.jpg\n  $ synod put -- flags -h        (a key or value that begins with a dash)',
+      '\nExample:\n  $ synod put colour green\n  $ synod put photo - < photo.jpg\n  $ synod put -- flags -h        (a key or value that begins with a dash)',
     )
     .action(put);
   addEndpointFlags(program.command('get <key>').description('print the value of a key'))
@@ -34,12 +34,12 @@ export function addKeyCommands(program: Command): void {
     .option('--json', 'print the response as JSON; a list has one line for each key')
     .addHelpText(
       'after',
-      '\nExample:\n  $ synod get color\n  $ synod get color --endpoint http://10.0.0.1:8701,http://10.0.0.2:8701\n\nExit code 3: the key does not exist.',
+      '\nExample:\n  $ synod get colour\n  $ synod get colour --endpoint http://10.0.0.1:8701,http://10.0.0.2:8701\n\nExit code 3: the key does not exist.',
     )
     .action(get);
   addEndpointFlags(program.command('del <key>').description('delete a key'))
     .option('--prefix', 'delete all keys that begin with <key>, which must not be empty')
-    .addHelpText('after', '\nExample:\n  $ synod del color\n  $ synod del --prefix sessions/')
+    .addHelpText('after', '\nExample:\n  $ synod del colour\n  $ synod del --prefix sessions/')
     .action(remove);
 }
 

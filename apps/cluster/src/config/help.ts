@@ -21,7 +21,7 @@ A fourth node, which becomes a voter with "synod member add n4":
   $ synod node --id n4 --join http://127.0.0.1:8701 --data ./n4 --listen 127.0.0.1:8754 --client-listen 127.0.0.1:8704`,
   etcd: `Example:
   $ synod etcd
-  $ etcdctl put color green        (in another terminal)`,
+  $ etcdctl put colour green        (in another terminal)`,
 };
 
 const exitCodes = `Exit codes: 2 invalid option, 10 data corrupt, 11 data directory deleted or replaced, 12 disk failed, 13 directory in use,

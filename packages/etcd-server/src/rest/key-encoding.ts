@@ -14,7 +14,7 @@ import { InvalidArgumentError } from '@synod/core';
 export function decodeKey(segment: string): Uint8Array {
   const key = percentDecode(segment, 'key');
   if (key.length > 0) return key;
-  throw new InvalidArgumentError('the key is empty: add it to the path after /v1/kv/, as in /v1/kv/color');
+  throw new InvalidArgumentError('the key is empty: add it to the path after /v1/kv/, as in /v1/kv/colour');
 }
 
 /**
