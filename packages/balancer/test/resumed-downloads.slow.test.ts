@@ -7,7 +7,7 @@ import { balance } from '../src/fetch/undici.js';
 import { RoundRobin } from '../src/index.js';
 import { fakeDns } from './fake-dns.js';
 import { BreakingFile, startDownload } from './resumed-downloads.js';
-import { status } from './servers.js';
+import { startServers, status } from './servers.js';
 import { undicis } from './undicis.js';
 
 describe.each(undicis)('a download with undici %i', (version, undici) => {
@@ -55,6 +55,27 @@ describe.each(undicis)('a download with undici %i', (version, undici) => {
     // Undici 8 may give up at this status.
     expect(version < 8 ? ['aaa'] : ['aaa', 'failed']).toContain(result);
     expect(b.requests).toEqual([]);
+  });
+
+  it('stays on the server of its first byte, if an earlier response had only headers', async () => {
+    const servers = await startServers(2);
+    const file = new BreakingFile();
+    let requests = 0;
+    for (const [at, server] of servers.entries()) {
+      onTestFinished(() => server.stop());
+      server.handler = (request, response, body) => {
+        requests++;
+        if (requests > 1) return file.handler('ab'.charAt(at))(request, response, body);
+        response.flushHeaders();
+        request.socket.end();
+      };
+    }
+    const agent = new undici.Agent();
+    onTestFinished(() => agent.destroy());
+    const balanced = balance(servers.map(({ url }) => url));
+    const dispatcher = agent.compose(balanced, undici.interceptors.retry({ minTimeout: 1 }));
+    const { body } = await undici.request('http://service/', { dispatcher });
+    expect(await file.read(body)).toMatch(/^(aaa|bbb)$/);
   });
 
   it('fails if its server is gone', async () => {
