@@ -4,8 +4,8 @@
  */
 import { type NodeId, votersOf } from '@synod/core';
 import type { MemoryNodeStorage } from '@synod/core/memory';
-import { describe, expect, it } from 'vitest';
-import type { NodeMembers } from '../src/index.js';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { ClusterMember, NodeMembers } from '../src/index.js';
 import { AddressedNodes, addressOf } from './addressed-nodes.js';
 import { Counter } from './counter.js';
 import { engineNames } from './engines.js';
@@ -26,8 +26,10 @@ interface Change {
   readonly role: Role;
   /** Whether the new voters have no majority without s. */
   readonly needsS?: true;
+  /** The members after the change, as `describeMembers` writes them. */
+  readonly result: string;
   /** The node d is a healthy learner. */
-  readonly call: (members: NodeMembers) => Promise<unknown>;
+  readonly call: (members: NodeMembers) => Promise<readonly ClusterMember[]>;
 }
 
 const faults: Record<string, Fault> = {
@@ -82,6 +84,20 @@ const faults: Record<string, Fault> = {
     // It votes and stores entries meanwhile. But a learner has yet to show that it can read the cluster's state.
     countsAs: ['voter'],
   },
+  'still applies its first command': {
+    inject(nodes) {
+      // The steps need no timer, so they must end with the test.
+      let isFinished = false;
+      onTestFinished(() => {
+        isFinished = true;
+      });
+      function* applyInSteps() {
+        while (!isFinished) yield;
+      }
+      restart(nodes, { counter: Object.assign(new Counter(), { applyInSteps }) });
+    },
+    countsAs: ['voter'],
+  },
   'is under repair': {
     async inject(nodes) {
       const damage = { reason: 'a bad sector', term: nodes.node('s').status().engine.term, starts: 1 };
@@ -98,24 +114,52 @@ const faults: Record<string, Fault> = {
 const limit = { timeoutMs: 3000 };
 
 const changes: Record<string, Change> = {
-  'promoting s': { role: 'learner', needsS: true, call: (members) => members.promote('s', limit) },
+  'promoting s': {
+    role: 'learner',
+    needsS: true,
+    result: 'a (d) s',
+    call: (members) => members.promote('s', limit),
+  },
   'replacing the only voter with s': {
     role: 'learner',
     needsS: true,
+    result: '(d) s',
     call: (members) => members.replace('a', 's', limit),
   },
   'removing a healthy follower': {
     role: 'voter',
     needsS: true,
+    result: 'a (d) s',
     call: (members) => members.remove('b', limit),
   },
-  'removing the leader': { role: 'voter', needsS: true, call: (members) => members.remove('a', limit) },
-  'adding a learner': { role: 'voter', call: (members) => members.add('e', addressOf('e'), limit) },
-  'promoting a healthy learner': { role: 'voter', call: (members) => members.promote('d', limit) },
-  'replacing a healthy follower': { role: 'voter', call: (members) => members.replace('b', 'd', limit) },
-  'replacing s': { role: 'voter', call: (members) => members.replace('s', 'd', limit) },
-  'removing the voter s': { role: 'voter', call: (members) => members.remove('s', limit) },
-  'removing the learner s': { role: 'learner', call: (members) => members.remove('s', limit) },
+  'removing the leader': {
+    role: 'voter',
+    needsS: true,
+    result: 'b (d) s',
+    call: (members) => members.remove('a', limit),
+  },
+  'adding a learner': {
+    role: 'voter',
+    result: 'a b (d) (e) s',
+    call: (members) => members.add('e', addressOf('e'), limit),
+  },
+  'promoting a healthy learner': {
+    role: 'voter',
+    result: 'a b d s',
+    call: (members) => members.promote('d', limit),
+  },
+  'replacing a healthy follower': {
+    role: 'voter',
+    result: 'a d s',
+    call: (members) => members.replace('b', 'd', limit),
+  },
+  'replacing s': { role: 'voter', result: 'a b d', call: (members) => members.replace('s', 'd', limit) },
+  'removing the voter s': { role: 'voter', result: 'a b (d)', call: (members) => members.remove('s', limit) },
+  'removing the learner s': {
+    role: 'learner',
+    result: 'a (d)',
+    call: (members) => members.remove('s', limit),
+  },
 };
 
 describe.each(engineNames)('%s', (engine) => {
@@ -134,7 +178,7 @@ describe.each(engineNames)('%s', (engine) => {
       return nodes;
     }
 
-    for (const [name, { role, needsS, call }] of Object.entries(changes)) {
+    for (const [name, { role, needsS, result, call }] of Object.entries(changes)) {
       if (needsS && isUndetected) continue;
       const waits = needsS && !countsAs.includes(role);
       it(`${name} ${waits ? 'waits' : 'succeeds'}, and writes continue`, async () => {
@@ -144,7 +188,7 @@ describe.each(engineNames)('%s', (engine) => {
         if (waits) {
           await expect(changed).rejects.toThrow('behind or unable to vote: s');
           expect(votersAt(nodes, 'a')).toEqual(before);
-        } else await changed;
+        } else expect(describeMembers(await changed)).toBe(result);
         await nodes.pass(1000);
         await nodes.write('d');
       });
@@ -180,6 +224,12 @@ describe.each(engineNames)('%s', (engine) => {
     await nodes.until(() => status()?.state === 'done');
   });
 });
+
+/** Lists the ids in order, with learners in parentheses. */
+function describeMembers(members: readonly ClusterMember[]): string {
+  const sorted = [...members].sort((left, right) => left.id.localeCompare(right.id));
+  return sorted.map(({ id, role }) => (role === 'voter' ? id : `(${id})`)).join(' ');
+}
 
 function votersAt(nodes: AddressedNodes, id: NodeId): readonly NodeId[] {
   return votersOf(nodes.node(id).status().engine.membership);
