@@ -215,7 +215,6 @@ export class Batch {
   /** Returns the report. `cpuSeconds` is the processor time of all threads. */
   lines(cpuSeconds: number, isVerbose: boolean): readonly string[] {
     const { seeds, virtualSeconds, events, answered, faults, coverage, neverReached } = this.summary();
-    const { linearizable, notLinearizable, unknown, operations } = this.#histories;
     const perCore = (count: number) => grouped(count / Math.max(cpuSeconds, 0.001));
     const injected = Object.entries(faults);
     const reached = Object.entries(coverage);
@@ -224,9 +223,8 @@ export class Batch {
     const lines = [
       `${grouped(seeds)} seeds, ${grouped(virtualSeconds)} virtual seconds, ${grouped(answered)} requests answered`,
       `${grouped(events)} events in ${cpuSeconds.toFixed(1)} s of processor time: ${perCore(events)} events/s and ${perCore(virtualSeconds)}x real time on one core`,
-      recoveries.length > 0
-        ? `${coverage[historyTooLong] ?? 0} histories too long to check; slowest recoveries: ${recoveries.join(', ')}`
-        : `histories ${grouped(linearizable)} linearizable, ${grouped(notLinearizable)} not, ${grouped(unknown)} unknown (step limit reached), ${grouped(operations)} operations`,
+      ...this.#historyLines(coverage[historyTooLong]),
+      ...(recoveries.length > 0 ? [`slowest recoveries: ${recoveries.join(', ')}`] : []),
       ...(isVerbose
         ? [`faults    ${listed(injected)}`, `reached   ${listed(reached)}`]
         : [
@@ -236,6 +234,16 @@ export class Batch {
     ];
     const missed = neverReached.length === 0 ? [] : wrapped(`never reached: ${neverReached.join(', ')}`);
     return [...lines.flatMap(wrapped), ...shortened(missed, 2, isVerbose)];
+  }
+
+  /** Runs of the engine alone report each verdict. Runs of real nodes report only the histories that were too long. */
+  #historyLines(tooLong: number | undefined): readonly string[] {
+    if (tooLong !== undefined) return [`${grouped(tooLong)} histories too long to check`];
+    const { linearizable, notLinearizable, unknown, operations } = this.#histories;
+    if (linearizable + notLinearizable + unknown === 0) return [];
+    return [
+      `histories ${grouped(linearizable)} linearizable, ${grouped(notLinearizable)} not, ${grouped(unknown)} unknown (step limit reached), ${grouped(operations)} operations`,
+    ];
   }
 }
 
