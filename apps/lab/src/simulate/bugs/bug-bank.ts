@@ -72,6 +72,7 @@ const sessionBugs: readonly PlantedBug[] = [
 
 /** Run options for the bugs that need a rare combination of faults. Default runs do not find them within a minute. */
 const focusedRuns: Readonly<Record<string, Partial<RunOptions>>> = {
+  'learner-ahead': { shortLeaders: true },
   'stale-accept': {
     nodes: 5,
     ticks: 400,

@@ -27,6 +27,11 @@ export const memberBugs: readonly PlantedBug[] = [
     from: 'const incoming = votersOf(membership);',
     to: 'const incoming = membership.members.map(({ id }) => id);',
   }),
+  inRaft('learner-ahead', 'sends entries to learners before it has committed an entry of its term', {
+    file: 'raft/leading.ts',
+    from: 'if (mayReplicateTo(state, progress)) ',
+    to: '',
+  }),
   inRaft(
     'members-at-commit',
     'uses new members once they are committed, not once they are in the log (Raft §6)',
