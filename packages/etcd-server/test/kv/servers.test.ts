@@ -23,6 +23,17 @@ it('control commands and tags have a stable encoding, because they are stored in
     '010b010161010162': encodeSetMetadata([['a', 'b']]),
     '010502030104010605': encodeTagged(encodeCompact(5), { origin: 2, request: 3, ifMetadataVersion: 4 }),
     '010502030207010605': encodeTagged(encodeCompact(5), { origin: 2, request: 3, quotaBytes: 7 }),
+    '010502030801090201610162016300010605': encodeTagged(encodeCompact(5), {
+      origin: 2,
+      request: 3,
+      ifLeases: {
+        ids: [9n],
+        keysIn: [
+          { first: 'a', end: 'b' },
+          { first: 'c', end: undefined },
+        ],
+      },
+    }),
   };
   for (const [hex, command] of Object.entries(commands))
     expect(Buffer.from(command).toString('hex')).toBe(hex);
