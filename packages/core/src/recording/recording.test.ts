@@ -1,7 +1,8 @@
+import { runInNewContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
 import { type ByteReader, type ByteWriter, decodeUtf8, encodeUtf8 } from '../encoding/bytes.js';
 import { FingerprintBuilder } from '../encoding/fingerprint.js';
-import type { ConsensusEngine, EngineMessage, MessageCodec } from '../engine/engine.js';
+import type { ConsensusEngine, Effects, EngineMessage, MessageCodec } from '../engine/engine.js';
 import { createMembership } from '../engine/membership.js';
 import { DecodeError, InvalidArgumentError } from '../errors.js';
 import {
@@ -13,6 +14,7 @@ import {
   replayRun,
   type SkippedBytes,
 } from './index.js';
+import { hashEffects } from './records.js';
 
 interface Word extends EngineMessage {
   readonly word: string;
@@ -265,4 +267,9 @@ it('finds the first index at which replicas that apply different batches differ'
       { node: 'n3', run: 1, step: 3, hash: 'wrong' },
     ],
   });
+});
+
+it('bytes of another realm have the same hash in effects', () => {
+  const hashWith = (data: unknown) => hashEffects({ committed: [{ data }] } as unknown as Effects<Word>);
+  expect(hashWith(runInNewContext('Uint8Array.of(1, 2)'))).toBe(hashWith(Uint8Array.of(1, 2)));
 });
