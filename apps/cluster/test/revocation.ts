@@ -23,10 +23,14 @@ export function revocationList(certs: readonly string[], hasNextUpdate = true): 
 }
 
 /** Returns a copy of a certificate with a new serial number, signed by `issuer`. */
-export function reissue(cert: string, issuer: KeyPair, notAfter?: Date): string {
+export function reissue(
+  cert: string,
+  issuer: KeyPair,
+  { notAfter, serial = [1, ...randomBytes(15)] }: { notAfter?: Date; serial?: readonly number[] } = {},
+): string {
   const tbsCertificate = fieldsOf(cert);
   tbsCertificate.issuer = fieldsOf(issuer.cert).subject;
-  tbsCertificate.serialNumber = Uint8Array.of(1, ...randomBytes(15)).buffer;
+  tbsCertificate.serialNumber = Uint8Array.from(serial).buffer;
   if (notAfter !== undefined) tbsCertificate.validity.notAfter = new x509.Time(notAfter);
   const signature = sign('sha256', new Uint8Array(AsnConvert.serialize(tbsCertificate)), issuer.key);
   const signed = new x509.Certificate({

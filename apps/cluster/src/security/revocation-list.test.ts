@@ -1,4 +1,5 @@
 /** Revocation lists on real TLS connections. Node.js leaks each chain that is read, so the tests count those reads. */
+import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
@@ -39,7 +40,11 @@ describe.each([
   });
 
   it('finds a revoked authority behind an expired look-alike', async () => {
-    const lookAlike = reissue(intermediate, { ...root, key: leaf.key }, new Date(Date.now() - 60_000));
+    const lookAlike = reissue(
+      intermediate,
+      { ...root, key: leaf.key },
+      { notAfter: new Date(Date.now() - 60_000) },
+    );
     const disguised = { key: leaf.key, cert: leaf.cert + lookAlike + intermediate };
     expect(await accepts(policyThatRevokes([unrelated]), disguised)).toBe(true);
     expect(await accepts(policyThatRevokes([intermediate]), disguised)).toBe(false);
@@ -53,6 +58,16 @@ describe.each([
     });
     expect(await accepts(policyThatRevokes([unrelated]), other)).toBe(false);
   });
+});
+
+it.each([
+  ['-7FFF', [0x80, 0x01]],
+  ['-05', [0xfb]],
+  ['FB', [0x00, 0xfb]],
+])('refuses a revoked certificate with the serial number %s', (text, serial) => {
+  const cert = reissue(unrelated, root, { serial });
+  const refusal = policyThatRevokes([cert]).refusalOf?.(new X509Certificate(cert));
+  expect(refusal).toBe(`the serial number ${text} is revoked`);
 });
 
 it('refuses concatenated lists in DER, of which only the first would apply', () => {

@@ -4,7 +4,7 @@ import * as path from 'node:path';
 import { followFiles, renewalMs } from '@synod/node/internal';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { readTlsFiles } from './security-files.js';
+import { readTlsFiles, readTokens } from './security-files.js';
 
 // So that a check ends before the next fake timer fires.
 beforeEach(() => {
@@ -77,3 +77,14 @@ describe('files of a certificate', () => {
     expect(renew).toHaveBeenCalledOnce();
   });
 });
+
+it.each(['#the-retired-token', '  #the-retired-token', '#'.repeat(16)])(
+  'a token file with the line "%s" is refused',
+  (line) => {
+    const file = path.join(folder, 'tokens');
+    fs.writeFileSync(file, 'a-token-with-#-inside\n');
+    expect(readTokens(file, '--token-file')).toEqual(['a-token-with-#-inside']);
+    fs.appendFileSync(file, line);
+    expect(() => readTokens(file, '--token-file')).toThrow('no line that starts with #');
+  },
+);
