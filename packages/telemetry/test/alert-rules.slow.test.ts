@@ -1,9 +1,9 @@
-/** Runs every alert in `promtool` on series with a fault from minute 30 to minute 60. */
+/** Runs the alerts in `promtool`. */
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cleanUp, requireProgram, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { alertDefinitions } from '../src/monitoring.js';
 
 const rules = fileURLToPath(new URL('../generated/alerts.yml', import.meta.url));
@@ -21,6 +21,7 @@ const slow = (name: string, threshold: number) => ({
   [`${name}_bucket{le="+Inf"}`]: counter(100),
 });
 
+/** For each alert, series with a fault from minute 30 to minute 60. */
 const faults: Record<string, Record<string, string>> = {
   SynodNoLeader: {
     'synod_server_has_leader{instance="a"}': gauge(1, 0),
@@ -87,15 +88,57 @@ it('each alert fires during its fault, and not before or after it (needs promtoo
   const tests = alertDefinitions.map(({ name }) => ({
     interval: '1m',
     input_series: Object.entries(faults[name] ?? {}).map(([series, values]) => ({ series, values })),
-    promql_expr_test: [29, 59, 120].map((minute) => ({
-      expr: `count(ALERTS{alertname="${name}", alertstate="firing"})`,
-      eval_time: `${minute}m`,
-      exp_samples: minute === 59 ? [{ labels: '{}', value: 1 }] : [],
-    })),
+    promql_expr_test: [29, 59, 120].map((minute) => expectation(name, minute, minute === 59)),
   }));
+  expect(await promtool('check', 'rules', rules)).toMatchObject({ code: 0, stderr: '' });
+  expect(await testRules(tests, '5m')).toMatchObject({ code: 0, stderr: '' });
+});
+
+const commits = (indexAt: (seconds: number) => number) => ({
+  synod_server_proposals_pending: () => 2,
+  synod_server_commit_index: indexAt,
+});
+const refusals = 'synod_client_refusals_total{reason="OVERLOADED"}';
+const grpcRefusals = 'grpc_server_handled_total{grpc_code="ResourceExhausted"}';
+
+describe.each([15, 60])('with a scrape every %i seconds, between the evaluations', (scrapeSeconds) => {
+  it.for<[string, 'fires' | 'is silent', string, Record<string, (seconds: number) => number>]>([
+    ['SynodWritesStalled', 'is silent', 'a busy cluster', commits((seconds) => seconds)],
+    ['SynodWritesStalled', 'fires', 'a stalled cluster', commits((seconds) => Math.min(seconds, 360))],
+    ['SynodClientsRefused', 'fires', 'steady refusals', { [refusals]: (seconds) => seconds }],
+    ['SynodClientsRefused', 'fires', 'steady refusals over gRPC', { [grpcRefusals]: (seconds) => seconds }],
+    ['SynodClientsRefused', 'is silent', 'one refusal', { [refusals]: (seconds) => Number(seconds > 240) }],
+  ])('%s %s for %s (needs promtool)', async ([name, outcome, , metrics], context) => {
+    requireProgram(context, 'promtool', 'prometheus');
+    // Each scrape comes 5 seconds after an evaluation. Otherwise a window could have a sample at both of its ends.
+    const times = Array.from({ length: 120 }, (_, step) => 5 * step);
+    const inputs = Object.entries(metrics).map(([series, valueAt]) => ({
+      series,
+      values: times.map((seconds) => (seconds % scrapeSeconds === 5 ? valueAt(seconds) : '_')).join(' '),
+    }));
+    const test = {
+      interval: '5s',
+      input_series: inputs,
+      promql_expr_test: [expectation(name, 10, outcome === 'fires')],
+    };
+    expect(await testRules([test], `${scrapeSeconds}s`)).toMatchObject({ code: 0, stderr: '' });
+  });
+});
+
+function expectation(name: string, minute: number, isFiring: boolean) {
+  return {
+    expr: `count(ALERTS{alertname="${name}", alertstate="firing"})`,
+    eval_time: `${minute}m`,
+    exp_samples: isFiring ? [{ labels: '{}', value: 1 }] : [],
+  };
+}
+
+async function testRules(tests: readonly object[], evaluationInterval: string) {
   onTestFinished(cleanUp);
   const file = path.join(await temporaryDirectory('rules'), 'tests.json');
-  fs.writeFileSync(file, JSON.stringify({ rule_files: [rules], evaluation_interval: '5m', tests }));
-  expect(await promtool('check', 'rules', rules)).toMatchObject({ code: 0, stderr: '' });
-  expect(await promtool('test', 'rules', file)).toMatchObject({ code: 0, stderr: '' });
-});
+  fs.writeFileSync(
+    file,
+    JSON.stringify({ rule_files: [rules], evaluation_interval: evaluationInterval, tests }),
+  );
+  return await promtool('test', 'rules', file);
+}
