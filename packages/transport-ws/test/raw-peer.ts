@@ -89,3 +89,8 @@ export async function listenAsRawPeer(
     },
   };
 }
+
+/** Returns the text of a WebSocket upgrade request. Each header in `extra` must end with CRLF. */
+export function upgradeRequest(extra = '', path = '/'): string {
+  return `GET ${path} HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n${extra}\r\n`;
+}
