@@ -2,7 +2,8 @@ import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { needs } from '@synod/testing/internal/processes';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { threadPool } from '../src/disk/disk.js';
 import { createDirectory } from '../src/index.js';
 
 let folder: string;
@@ -19,6 +20,16 @@ it('creates a directory and its parents, and accepts one that exists', async () 
   await createDirectory(directory);
   expect((await stat(directory)).isDirectory()).toBe(true);
 });
+
+it(
+  ...needs('POSIX', 'syncs the parent of each new directory, and tolerates an unreadable parent'),
+  async () => {
+    const sync = vi.spyOn(threadPool, 'syncDirectory').mockRejectedValue({ code: 'EACCES' });
+    onTestFinished(() => sync.mockRestore());
+    await createDirectory(join(folder, 'new', 'data'));
+    expect(sync.mock.calls).toEqual([[folder], [join(folder, 'new')]]);
+  },
+);
 
 it(...needs('POSIX', 'rejects a path that leads through a file'), async () => {
   await writeFile(join(folder, 'file'), '');
