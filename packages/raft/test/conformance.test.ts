@@ -2,7 +2,13 @@
 import type { ConsensusEngine, Effects } from '@synod/core';
 import { engineCases } from '@synod/testing/conformance';
 import { describe, expect, it } from 'vitest';
-import { createRaftEngine, type RaftMessage, raftMessageCodec } from '../src/index.js';
+import {
+  createRaftEngine,
+  decodeHardState,
+  encodeHardState,
+  type RaftMessage,
+  raftMessageCodec,
+} from '../src/index.js';
 
 const cases = engineCases({
   kind: 'raft',
@@ -15,7 +21,8 @@ describe('engine contract: raft', () => {
 });
 
 type Engine = ConsensusEngine<RaftMessage>;
-type Bug = readonly [name: string, change: (inner: Engine) => Partial<Engine>];
+/** With `caseName`, only the cases whose name contains it are run, which is faster. */
+type Bug = readonly [name: string, change: (inner: Engine) => Partial<Engine>, caseName?: string];
 
 /** An engine with some replaced methods, also in its clones. */
 function withBug(inner: Engine, change: Bug[1]): Engine {
@@ -81,6 +88,26 @@ const bugs: readonly Bug[] = [
   ],
   ['loses its hard state', effects(({ save }) => ({ save: save && { ...save, hardState: undefined } }))],
   [
+    'forgets its vote in a restart',
+    effects(({ save }) => {
+      if (save?.hardState === undefined) return {};
+      const hardState = encodeHardState({ ...decodeHardState(save.hardState), votedFor: undefined });
+      return { save: { ...save, hardState } };
+    }),
+    'does not vote twice',
+  ],
+  [
+    'votes without comparing logs',
+    (inner) => ({
+      step: (input) => {
+        if (input.type !== 'receive' || input.message.type !== 'requestVote') return inner.step(input);
+        const message = { ...input.message, lastLogTerm: input.message.term, lastLogIndex: 1_000_000 };
+        inner.step({ ...input, message });
+      },
+    }),
+    'a longer, but older log',
+  ],
+  [
     'loses the numbers of proposals',
     effects(({ committed }) => ({
       committed: committed.map(({ proposal: _, ...entry }) => entry),
@@ -134,13 +161,14 @@ const bugs: readonly Bug[] = [
 ];
 
 describe('the conformance suite detects an engine that', () => {
-  it.each(bugs)('%s', (_name, change) => {
+  it.for(bugs)('%s', ([_name, change, caseName = '']) => {
     const broken = engineCases({
       kind: 'raft',
       createEngine: (start, limits) => withBug(createRaftEngine({ ...limits, ...start }), change),
       codec: raftMessageCodec,
     });
-    const isDetected = broken.some(({ run }) => {
+    const selected = broken.filter(({ name }) => name.includes(caseName));
+    const isDetected = selected.some(({ run }) => {
       try {
         run();
         return false;

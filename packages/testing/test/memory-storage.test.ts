@@ -72,6 +72,59 @@ const mistakes: readonly (readonly [what: string, mistake: Mistake])[] = [
   ['does not truncate', (inner) => ({ save: ({ truncateFrom, ...write }) => inner.save(write) })],
   ['does not discard', (inner) => ({ save: ({ discardThrough, ...write }) => inner.save(write) })],
   [
+    'delays a write that has only a vote until the next write or close()',
+    (inner) => {
+      const delayed: DurableWrite[] = [];
+      const flush = () => delayed.splice(0).map((write) => inner.save(write));
+      return {
+        async save(write) {
+          const { entries, hardState, truncateFrom, discardThrough } = write;
+          const changesLog = entries.length > 0 || truncateFrom !== undefined || discardThrough !== undefined;
+          delayed.push(write);
+          if (changesLog || hardState === undefined) await Promise.all(flush());
+        },
+        async close() {
+          await Promise.all([...flush(), inner.close()]);
+        },
+      };
+    },
+  ],
+  [
+    'does not discard beyond its last entry',
+    (inner) => ({
+      save(write) {
+        const { discardThrough, ...rest } = write;
+        const last = inner.recover().entries.at(-1);
+        const isBeyond =
+          discardThrough !== undefined && last !== undefined && discardThrough.index > last.index;
+        return inner.save(isBeyond ? rest : write);
+      },
+    }),
+  ],
+  [
+    'has one temporary file for all snapshots',
+    (inner) => {
+      let file: Uint8Array[] = [];
+      return {
+        async beginSnapshot(meta) {
+          const writer = await inner.beginSnapshot(meta);
+          file = [];
+          return {
+            write(chunk) {
+              file.push(new Uint8Array(chunk));
+              return writer.write(new Uint8Array(0));
+            },
+            async commit() {
+              for (const chunk of file) await writer.write(chunk);
+              return await writer.commit();
+            },
+            abort: () => writer.abort(),
+          };
+        },
+      };
+    },
+  ],
+  [
     'stores only the ids of members',
     (inner) => ({ beginSnapshot: (meta) => inner.beginSnapshot(withOnlyIds(meta)) }),
   ],

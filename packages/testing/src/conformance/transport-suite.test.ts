@@ -10,10 +10,11 @@ type Bug = (inner: Transport) => Partial<Transport>;
 function memory(
   bug: Bug = () => ({}),
   recorded: (handler: TransportHandler) => TransportHandler = (handler) => handler,
+  payloadBytesMax?: number,
 ): TransportUnderTest {
   return {
     openCluster() {
-      const network = new MemoryNetwork();
+      const network = new MemoryNetwork({ payloadBytesMax });
       return {
         async startNode(id, handler, incarnation) {
           const inner = network.transport(id);
@@ -37,6 +38,10 @@ function memory(
 
 describe('transport contract: memory network', () => {
   for (const { name, run } of transportCases(memory())) it(name, run);
+});
+
+it('the conformance suite accepts a transport with a small payloadBytesMax', async () => {
+  for (const { run } of transportCases(memory(undefined, undefined, 60_000))) await run();
 });
 
 /** Replaces some functions of a handler. */
@@ -205,6 +210,44 @@ const bugs: readonly [string, TransportUnderTest][] = [
         },
       };
     }),
+  ],
+  [
+    'delivers each payload to all peers',
+    memory((inner) => ({
+      send: (to, payload, lane) => {
+        if (!inner.send(to, payload, lane)) return false;
+        for (const peer of inner.connected()) if (peer !== to) inner.send(peer, payload, lane);
+        return true;
+      },
+    })),
+  ],
+  [
+    'names the peer that connected last as the sender',
+    memory(
+      undefined,
+      hearing((handler) => {
+        let last = '';
+        return {
+          onPeerUp: (peer) => {
+            last = peer;
+            handler.onPeerUp(peer);
+          },
+          onPayload: (_from, payload) => handler.onPayload(last, payload),
+        };
+      }),
+    ),
+  ],
+  [
+    'ignores admit() on the node with the smaller id',
+    memory(
+      undefined,
+      hearing((handler) => ({
+        admit: async (hello) => {
+          const refusal = await handler.admit(hello);
+          return hello.id === 'b' ? undefined : refusal;
+        },
+      })),
+    ),
   ],
   ['has no connected peers', memory(() => ({ connected: () => [] }))],
   [
