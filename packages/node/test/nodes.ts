@@ -3,7 +3,7 @@
 import { isSynodError, type NodeId, type NodeStorage, type Transport } from '@synod/core';
 import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { Counter } from './counter.js';
-import { type EngineLimits, type engineNames, engines } from './engines.js';
+import { type EngineLimits, type engineNames, engines, type TestEngine } from './engines.js';
 import { openTestNode, type TestSettings } from './open-node.js';
 import { settled } from './scripted-engine.js';
 
@@ -13,6 +13,8 @@ export const ids: readonly NodeId[] = ['n1', 'n2', 'n3'];
 /** The settings and parts of one start. */
 export interface StartOptions extends TestSettings {
   readonly transport?: Transport;
+  /** Replaces the engine of the cluster. */
+  readonly engine?: TestEngine;
   readonly engineLimits?: EngineLimits;
   readonly counter?: Counter;
   readonly storage?: NodeStorage;
