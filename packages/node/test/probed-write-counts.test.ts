@@ -1,5 +1,5 @@
 /** When the write count in a probe stops its receiver. `other-histories.slow.test.ts` of `synod` uses real copies. */
-import { expect, it } from 'vitest';
+import { assert, expect, it, vi } from 'vitest';
 import type { Probe } from '../src/contracts/member-request.js';
 import { AddressedNodes, addressOf } from './addressed-nodes.js';
 
@@ -71,4 +71,21 @@ it('one of several voters ignores the count in a probe', async () => {
   await nodes.join('b', 'a', 'voter');
   expect(await probe(nodes)).toBeUndefined();
   expect(await nodes.write('a')).toBe(2);
+});
+
+it('a node sends the count only to the address in its options, and not to another one in its log', async () => {
+  const nodes = await onlyVoter();
+  await nodes.join('b', 'a', 'learner');
+  for (const id of ['a', 'b']) nodes.crash(id);
+  nodes.launch('b', 'none', [], { addresses: { a: { peer: addressOf('copy') } } });
+  await nodes.pass(50);
+  const { network } = nodes.node('b').platform;
+  assert(network !== undefined);
+  const ask = vi.spyOn(network, 'askToJoin');
+  await nodes.pass(400);
+  const probeWith = (seen: unknown) => expect.objectContaining({ type: 'probe', seen });
+  expect(Object.fromEntries(ask.mock.calls)).toEqual({
+    [addressOf('copy')]: probeWith(expect.anything()),
+    [addressOf('a')]: probeWith(undefined),
+  });
 });
