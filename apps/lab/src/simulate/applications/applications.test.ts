@@ -63,6 +63,23 @@ it.each(
   expect(result.rule, explanation).toBeUndefined();
 });
 
+it.each([1, 7, 8])(
+  'tasks may end with the error of a wiped node before its process exits, seed %i',
+  async (seed) => {
+    const library = await loadLibrary(undefined);
+    // Normally the process exits so soon after the failure that few tasks make a call in between.
+    const embed: typeof synod.embed = async (options) => {
+      const store = await library.embed(options);
+      return Object.assign(store, { failed: store.failed.finally(() => timers.setTimeout(500)) });
+    };
+    const faults: Faults = [{ kind: 'emptyDisk', atMs: 2000, durationMs: 3000, target: 0, seed }];
+    const json = JSON.stringify(scriptOf('store', faults, { seed }));
+    const script = applicationSimulation({ engine: 'raft' }).parse(json);
+    const { result, explanation } = await script.run({ synod: { ...library, embed } });
+    expect(result.rule, explanation).toBeUndefined();
+  },
+);
+
 it('revokes the leases of a process that could not save its mark on a full disk', async () => {
   const script = {
     seed: 1335,

@@ -142,8 +142,6 @@ export function shareParts(tasks: Tasks, client: Client, writes: Writes, { ttlMs
  */
 function start(tasks: Tasks, starting: Promise<unknown>): void {
   starting.catch((error) => {
-    const isExplained = tasks.process.host.diskFault === 'empty' && /replaced or wiped/.test(`${error}`);
-    if (!isExplained && !tasks.signal.aborted)
-      tasks.fail('documented behaviour', `a job does not start: ${error}`);
+    if (!tasks.signal.aborted) tasks.gaveUp('a job does not start', error);
   });
 }

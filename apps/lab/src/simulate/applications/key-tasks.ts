@@ -100,7 +100,7 @@ export function watchKeys(tasks: Tasks, client: Client): void {
     } catch (error) {
       tasks.stage.deployment.world.reach('watch compacted');
       if (Object(error).code !== 'COMPACTED' || history.compactedRevision <= position)
-        tasks.fail('documented behaviour', `a watch at revision ${position} gives up: ${String(error)}`);
+        tasks.gaveUp(`a watch at revision ${position} gives up`, error);
     }
   });
   tasks.repeat(

@@ -47,7 +47,7 @@ export function leadJob(tasks: Tasks, client: Client, writes: Writes, habits: Ha
     const signal = tasks.random.chance(0.1) ? AbortSignal.timeout(tasks.random.integer(1, 8000)) : undefined;
     const ending = await client.lead(election, job, { ttlMs, signal, value: tasks.id }).catch(String);
     if (ending !== undefined || !(signal?.aborted || tasks.signal.aborted))
-      tasks.fail('documented behaviour', `the candidacy for ${election} has ended: ${ending}`);
+      tasks.gaveUp(`the candidacy for ${election} has ended`, ending);
   });
 }
 

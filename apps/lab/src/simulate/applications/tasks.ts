@@ -45,6 +45,15 @@ export class Tasks {
   }
 
   /**
+   * Reports that an error has ended work which must continue, such as a watch. That is allowed only if the node has lost
+   * its data and the error says so: the calls of a failed node fail, and its process exits a moment later.
+   */
+  gaveUp(what: string, error: unknown): void {
+    const isExplained = this.process.host.diskFault === 'empty' && /replaced or wiped/.test(String(error));
+    if (!isExplained) this.fail('documented behaviour', `${what}: ${String(error)}`);
+  }
+
+  /**
    * Registers a liveness condition: `what` must keep happening while the process can reach a working majority. Call
    * the returned function each time it happens. With `isShared`, it is enough that it happens in any process.
    */
