@@ -9,7 +9,7 @@ import { afterAll, expect, it } from 'vitest';
 afterAll(cleanUp);
 const program = fileURLToPath(new URL('support/refusing-system.mjs', import.meta.url));
 
-it("a node works under Node's permission model", async () => {
+it("a node works under Node's permission model, or refuses to start if that forbids syncs", async () => {
   const directory = await temporaryDirectory('permitted');
   const root = fileURLToPath(new URL('../../..', import.meta.url));
   const flag = process.allowedNodeEnvironmentFlags.has('--permission')
@@ -21,18 +21,15 @@ it("a node works under Node's permission model", async () => {
     `--allow-fs-read=${directory}/*`,
     `--allow-fs-write=${directory}/*`,
   ];
-  const command = [
-    process.execPath,
-    '--no-warnings',
-    flag,
-    ...network,
-    ...files,
-    program,
-    directory,
-    'running',
-    'memoryUsage',
-  ];
-  expect(await new Subprocess(command).result()).toContain('works');
+  const node = [process.execPath, '--no-warnings', flag, ...network, ...files];
+  // Node.js 26.10 forbids every sync under the model. A node cannot make its log durable then, and must not start.
+  const probe = `fs.promises.open(process.argv[1], 'w').then((file) => file.datasync().finally(() => file.close()))
+    .catch((error) => console.log(error.code))`;
+  const probed = await new Subprocess([...node, '-e', probe, `${directory}/probe`]).result();
+  const result = new Subprocess([...node, program, directory, 'running', 'memoryUsage']).result();
+  if (probed.includes('ERR_ACCESS_DENIED'))
+    await expect(result).rejects.toThrow(/SynodError: .*fdatasync API is disabled/);
+  else expect(await result).toContain('works');
 });
 
 it.concurrent.each([
