@@ -323,6 +323,21 @@ describe('leaving', () => {
     expect(cluster.node('n4').commands).toEqual(['alone']);
   });
 
+  it('a sole voter does not lead a term that a crash can undo', () => {
+    const cluster = new TestCluster();
+    cluster.elect('n1');
+    cluster.change('n1', 'n3', 7);
+    while (cluster.network.length > 0)
+      for (const message of cluster.network.splice(0)) {
+        if (message.type === 'timeoutNow') cluster.node('n3').autoSave = false;
+        cluster.deliver(message);
+      }
+    expect(cluster.node('n3').term).toBe(2);
+    expect(cluster.leaders()).toEqual([]);
+    cluster.restart('n3');
+    expect(cluster.node('n3').term).toBe(1);
+  });
+
   it('a leader that becomes a learner can still vote for itself under the previous membership (scylla #10618)', () => {
     const cluster = new TestCluster();
     cluster.elect('n1');

@@ -35,3 +35,17 @@ it.each([
   cluster.deliverAll();
   expect(cluster.leaders()).toHaveLength(1);
 });
+
+it('elects a sole voter with the save of its vote, however often it is told to campaign meanwhile', () => {
+  const cluster = new SteppedCluster({ create: createRaftEngine, codec: raftMessageCodec, ids: ['n1'] });
+  const voter = cluster.node('n1');
+  voter.autoSave = false;
+  // The save of the start is still in flight when the campaign begins.
+  cluster.restart('n1');
+  voter.step({ type: 'campaign' });
+  voter.saveOldest();
+  expect(voter.role).toBe('candidate');
+  voter.step({ type: 'campaign' });
+  voter.saveOldest();
+  expect(voter).toMatchObject({ role: 'leader', term: 1 });
+});
