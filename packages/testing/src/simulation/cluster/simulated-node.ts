@@ -452,15 +452,13 @@ export class SimulatedNode {
   }
 
   #apply(): void {
-    const before = this.applied.appliedThrough;
+    if (!this.applied.hasWork) return;
     this.applied.apply();
+    // The engine also waits for the report of entries that were skipped because a restored snapshot contains them.
     const through = this.applied.appliedThrough;
-    if (through > before) {
-      this.#input({ type: 'applied', through });
-      const { snapshotEvery } = this.#world.conditions;
-      if (snapshotEvery > 0 && through >= (this.disk.snapshot?.index ?? 0) + snapshotEvery)
-        this.takeSnapshot();
-    }
+    this.#input({ type: 'applied', through });
+    const { snapshotEvery } = this.#world.conditions;
+    if (snapshotEvery > 0 && through >= (this.disk.snapshot?.index ?? 0) + snapshotEvery) this.takeSnapshot();
   }
 
   /** Schedules a callback for the current process. The callback is delayed while the process is paused. */
