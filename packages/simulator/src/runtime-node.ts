@@ -70,6 +70,8 @@ const quietEvents: readonly string[] = ['applied', 'saved', 'proposed', 'committ
 const startRetryMs = 300;
 /** Maximum time for which a closing node waits for its calls, in milliseconds. */
 const drainMs = 1000;
+/** Values of `retainedEntries`. With `few`, even a brief disconnection can make a follower need a snapshot. */
+const retention = { few: 5, many: 100 };
 
 /** A node, across all its starts. */
 export class RuntimeNode {
@@ -102,6 +104,9 @@ export class RuntimeNode {
   #timing: ClusterOptions['timing'] | undefined;
   /** Whether the node's disk will be briefly full when the next snapshot arrives. */
   #isFullAtSnapshot = false;
+  /** The values from which each start draws `retainedEntries`. */
+  #retentionChoices = [retention.few, retention.many];
+  #retainedEntries = 0;
   #ownDisk: Disk;
   #service: { close(): void } | undefined;
 
@@ -124,6 +129,14 @@ export class RuntimeNode {
   /** Whether no process is running. */
   get isDown(): boolean {
     return this.state === 'down';
+  }
+
+  /** Makes the node retain many entries after a snapshot from now on. Restarts it if it retains only a few. */
+  async retainManyEntries(): Promise<void> {
+    this.#retentionChoices = [retention.many];
+    if (this.#retainedEntries === retention.many) return;
+    await this.close();
+    await this.start();
   }
 
   /** Starts the node, unless it is running or off. Resolves when it is up, or its process has ended. */
@@ -277,13 +290,14 @@ export class RuntimeNode {
       stateMachine.onEvent(event);
       this.#onEvent(event);
     };
+    this.#retainedEntries = pick(random, this.#retentionChoices);
     const node = await (subject.openNode ?? openInternalNode)({
       id,
       platform,
       machine: stateMachine,
       founders: wrong.founders ?? founders,
       snapshotEntries,
-      retainedEntries: pick(random, [5, 100]),
+      retainedEntries: this.#retainedEntries,
       onEvent,
       onProgress: onEvent,
       ...(addresses && {

@@ -25,3 +25,10 @@ it.each(engineNames)(
   },
   60_000,
 );
+
+it('checks the failover only on nodes whose logs cover a brief disconnection', async () => {
+  // With five retained entries, a follower in this run receives its own write as part of a snapshot.
+  const script = runtimeSimulation({ node: true, engine: 'paxos' }).draw(315_040_380);
+  const { result, explanation } = await script.run();
+  expect(result.rule, explanation).toBeUndefined();
+}, 60_000);
