@@ -72,11 +72,17 @@ const bugs: readonly PlantedBug[] = [
       to: 'void 0;',
     },
   ),
-  inNode('uncommitted-members-used', 'plans a change from members that are not committed (once in Synod)', {
-    file: 'node/members/member-service.ts',
-    from: 'if (!isMembershipPending) return',
-    to: 'return',
-  }),
+  inNode(
+    'uncommitted-members-used',
+    'plans a change from members that are not committed (once in Synod)',
+    {
+      file: 'node/members/member-service.ts',
+      from: 'if (!isMembershipPending) return',
+      to: 'return',
+    },
+    // This second check would still keep a pending change from being reported as complete.
+    { file: 'node/members/gradual-change.ts', from: ' && !isMembershipPending;', to: ';' },
+  ),
   inEtcd('outdated-write-applied', 'applies a command of an earlier leader that was already proposed again', {
     file: 'etcd-server/replication/replicated-kv.ts',
     from: 'ifMetadataVersion: metadataVersion,',
