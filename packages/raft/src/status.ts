@@ -32,6 +32,7 @@ function explain(state: RaftState): string {
     }
     case 'pre-candidate':
     case 'candidate': {
+      if (!state.votes.has(state.id)) return 'campaigns: waits until its own vote is saved';
       const votes = [...state.votes.values()].filter((granted) => granted).length;
       const needed = majority(state.quorum.configurations[0]?.length ?? 1);
       const kind = state.role === 'candidate' ? 'votes' : 'pre-votes';

@@ -45,6 +45,7 @@ it('elects a sole voter with the save of its vote, however often it is told to c
   voter.step({ type: 'campaign' });
   voter.saveOldest();
   expect(voter.role).toBe('candidate');
+  expect(voter.engine.status().explanation).toMatch('waits until its own vote is saved');
   voter.step({ type: 'campaign' });
   voter.saveOldest();
   expect(voter).toMatchObject({ role: 'leader', term: 1 });
