@@ -81,12 +81,13 @@ export class Deployment {
   }
 
   /** Returns the options that an application passes to Synod's `open()` or `embed()` to start its node. */
-  nodeOptions({ id }: Host) {
+  nodeOptions({ id, current }: Host) {
     const { world } = this;
     const peers: Record<NodeId, string> = {};
     for (const node of this.nodes) peers[node.id] = `ws://${node.id}:7000`;
     const onEvent = ({ event }: { readonly event: { readonly type: string } }) => {
       if (event.type === 'admitted') this.#admitted.add(id);
+      if (event.type === 'closed' && current?.shutdown.signal.aborted) current.hasClosedNode = true;
       world.log(id, () => JSON.stringify(event).slice(0, 300));
     };
     const snapshotEntries = this.#snapshotEntries;
@@ -166,7 +167,8 @@ export class Deployment {
 
   /** Returns whether a node is one of a majority of working nodes that all reach each other. */
   #isInMajority(node: Host): boolean {
-    const runs = (host: Host) => host.current !== undefined && !host.isPaused && host.diskFault === undefined;
+    const runs = ({ current, isPaused, diskFault }: Host) =>
+      current !== undefined && !current.hasClosedNode && !isPaused && diskFault === undefined;
     const works = (host: Host) =>
       runs(host) &&
       (this.#admitted.has(host.id) || this.nodes.every((each) => runs(each) && this.#areLinked(host, each)));

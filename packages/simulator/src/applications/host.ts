@@ -37,6 +37,8 @@ export class Process {
   readonly atExit = new Set<() => void>();
   readonly duties = new Set<Duty>();
   node: OpenedNode | undefined;
+  /** Whether it has closed its node to shut down. Its application may need much longer to end. */
+  hasClosedNode = false;
   port: SimulatedPort | undefined;
   /** The address on which the process's node listens for its peers. */
   peerAddress: string | undefined;

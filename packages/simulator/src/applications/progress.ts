@@ -123,7 +123,7 @@ export class Progress {
       else process.disturbedMs = process.unreachedMs = world.nowMs;
       const { id, pausedUntilMs } = process.host;
       const unmet = unmetDuty(process, world.nowMs - dutyMs, hidden);
-      if (unmet === undefined) continue;
+      if (unmet === undefined || process.hasClosedNode) continue;
       if (this.isDue(process))
         world.fail('progress', `${id} reaches a working majority, but it does not happen that ${unmet.what}`);
       else if (

@@ -8,6 +8,7 @@ import { simulateApplication } from 'synod/testing';
 import { expect, it } from 'vitest';
 import { type EngineName, engineNames } from '../simulation.js';
 import { applicationSimulation, loadLibrary } from './application-simulation.js';
+import { storeApplication } from './store-application.js';
 
 type Faults = ApplicationScript['faults'];
 
@@ -79,6 +80,20 @@ it.each([1, 7, 8])(
     expect(result.rule, explanation).toBeUndefined();
   },
 );
+
+it('expects no progress while the nodes of a majority are closed, although their processes still run', async () => {
+  const library = await loadLibrary(undefined);
+  const shutdown = { kind: 'shutdown', atMs: 2000, durationMs: 100, seed: 1 } as const;
+  const faults = [0, 1].map((target) => ({ ...shutdown, target }));
+  const { finding } = await runApplications(scriptOf('store', faults), {
+    engine: 'raft',
+    createApplication: (stage) => {
+      const application = storeApplication(stage, library);
+      return (process) => application(process).then(() => timers.setTimeout(30_000));
+    },
+  });
+  expect(finding).toBeUndefined();
+});
 
 it('revokes the leases of a process that could not save its mark on a full disk', async () => {
   const script = {
