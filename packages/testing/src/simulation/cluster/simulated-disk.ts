@@ -26,18 +26,11 @@ export class SimulatedDisk extends DiskModel {
   stored: StoredSnapshot | undefined;
   #identity: LogIdentity | undefined;
   #lastIndex: LogIndex = 0;
-  /**
-   * The membership at the start of the log, followed by the memberships in the log's entries. `undefined` stands for
-   * the initial members.
-   */
-  #memberships: { readonly index: LogIndex; readonly membership: Membership | undefined }[] = [
-    { index: 0, membership: undefined },
-  ];
+  /** The memberships in the log's entries, oldest first, including discarded entries. */
+  #memberships: { readonly index: LogIndex; readonly membership: Membership }[] = [];
 
   override apply(write: DurableWrite): void {
-    const { discardThrough, truncateFrom } = write;
-    if (discardThrough !== undefined && discardThrough.index >= this.discarded.index)
-      this.#discardMemberships(discardThrough.index, truncateFrom === discardThrough.index + 1);
+    const { truncateFrom } = write;
     if (truncateFrom !== undefined) {
       this.#memberships = this.#memberships.filter(({ index }) => index < truncateFrom);
       this.#lastIndex = Math.min(this.#lastIndex, truncateFrom - 1);
@@ -68,7 +61,11 @@ export class SimulatedDisk extends DiskModel {
 
   /** The membership that a node uses when it starts from this disk; `undefined` for the initial members. */
   get membership(): Membership | undefined {
-    return (this.end === this.snapshot ? this.snapshot : this.#memberships.at(-1))?.membership;
+    const { snapshot } = this;
+    const latest = this.#memberships.at(-1);
+    const isAfterSnapshot = latest !== undefined && latest.index > (snapshot?.index ?? 0);
+    // The snapshot replaces a log that is less up to date.
+    return isAfterSnapshot && this.end !== snapshot ? latest.membership : snapshot?.membership;
   }
 
   /** Whether any entry is stored at an index or covered by a snapshot. */
@@ -78,20 +75,6 @@ export class SimulatedDisk extends DiskModel {
 
   override recover(): RecoveredState {
     return { ...super.recover(), ...(this.#identity && { identity: this.#identity }) };
-  }
-
-  /**
-   * Discards the memberships up to the index `through`, and records the membership at the new start of the log. That is
-   * the snapshot's membership if a snapshot at `through` replaces the log, and otherwise the last discarded one.
-   */
-  #discardMemberships(through: LogIndex, bySnapshot: boolean): void {
-    const meta = this.snapshot;
-    const before = this.#memberships.filter(({ index }) => index <= through).pop();
-    const membership = bySnapshot && meta?.index === through ? meta.membership : before?.membership;
-    this.#memberships = [
-      { index: through, membership },
-      ...this.#memberships.filter(({ index }) => index > through),
-    ];
   }
 }
 
