@@ -55,14 +55,12 @@ async function record(
     },
     timing,
   );
-  engine.step({ type: 'campaign' });
   let proposal = 0;
   const wait = async (ms: number) => {
     vi.advanceTimersByTime(ms);
     await recording.newest(1, 0);
   };
-  const write = (bytes = 1_000) => {
-    engine.step({ type: 'propose', commands: [{ proposal: ++proposal, data: new Uint8Array(bytes) }] });
+  const executeEffects = () => {
     for (let effects = engine.takeEffects(); effects !== undefined; effects = engine.takeEffects()) {
       if (effects.save !== undefined) engine.step({ type: 'saved', receipt: effects.save.receipt });
       for (const { index, term } of effects.committed) {
@@ -71,6 +69,12 @@ async function record(
       }
     }
   };
+  const write = (bytes = 1_000) => {
+    engine.step({ type: 'propose', commands: [{ proposal: ++proposal, data: new Uint8Array(bytes) }] });
+    executeEffects();
+  };
+  engine.step({ type: 'campaign' });
+  executeEffects();
   await wait(0);
   /** Closes the recording, and checks that it replays to the engine's final state. */
   const finish = async () => {
@@ -220,7 +224,8 @@ describe("a node's recording", () => {
       for (let count = 0; count < 8; count++) {
         const { recording, write, wait } = await record(20_000);
         if (count === 0) await wait(firstUptimeMs);
-        write(3_000);
+        // With this size, the recordings of four runs fit.
+        write(2_400);
         await recording.close('crash', { hasFailed: true });
         expect(storedBytes()).toBeLessThanOrEqual(20_000);
       }
