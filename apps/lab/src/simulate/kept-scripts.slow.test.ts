@@ -1,6 +1,7 @@
 // Regression tests: scripts that once violated an invariant. A script may lose its effect when the code changes, so
 // each fixed bug also has a test of its own next to the engine.
 import * as fs from 'node:fs';
+import { createMultiPaxosEngine, decodeHardState, encodeHardState } from '@synod/paxos';
 import { parseScript, type RunReport, runScript, type Script } from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
 import { paxosSubject, raftSubject } from './engine-subjects.js';
@@ -18,7 +19,22 @@ const files = Object.keys(engines).flatMap((engine) =>
 
 describe.each(Object.entries(engines))('scripts that once violated an invariant, on %s', (_, run) => {
   it.each(files)('%s', (file) => {
-    const script = parseScript(fs.readFileSync(new URL(file, folder), 'utf8'));
-    expect(run(script).finding).toBeUndefined();
+    expect(run(readScript(file)).finding).toBeUndefined();
   });
 });
+
+it('finds an engine that needs the old voters after only its status has reported a change as complete', () => {
+  const forgetsDecisions: typeof createMultiPaxosEngine = (options) => {
+    const { recovered } = options;
+    if (recovered?.hardState === undefined) return createMultiPaxosEngine(options);
+    const hardState = encodeHardState({ ...decodeHardState(recovered.hardState), decided: 0 });
+    return createMultiPaxosEngine({ ...options, recovered: { ...recovered, hardState } });
+  };
+  const script = readScript('paxos/next-leader-completes-the-change.json');
+  const { finding } = runScript(script, paxosSubject({ createPaxos: forgetsDecisions }));
+  expect(finding?.message).toContain('no leader was elected');
+});
+
+function readScript(file: string): Script {
+  return parseScript(fs.readFileSync(new URL(file, folder), 'utf8'));
+}

@@ -330,6 +330,7 @@ export class SimulatedNode {
       this.#execute(effects);
     }
     this.#isInTurn = false;
+    if (this.#world.ledger.isChangePending) this.#reportCompletedChange();
   }
 
   #execute(effects: Effects<EngineMessage>): void {
@@ -366,6 +367,15 @@ export class SimulatedNode {
     this.applied.answer(effects.reads);
     for (const refusal of effects.refused) this.applied.refuse(refusal);
     this.#planApply();
+  }
+
+  /** Tells the ledger if the status shows a change as complete. Only the leader and removed nodes track that. */
+  #reportCompletedChange(): void {
+    const status = guardEngine(this.id, () => this.status());
+    if (status === undefined || status.isMembershipPending) return;
+    const isMember = status.membership.members.some(({ id }) => id === this.id);
+    if (isMember && status.role !== 'leader') return;
+    this.#world.ledger.changeCompleted(status.membershipIndex ?? status.commitIndex);
   }
 
   /** Counts, for the coverage report, how often a removed node campaigns, and how often the leader survives that. */
