@@ -35,6 +35,20 @@ it('finds an engine that needs the old voters after only its status has reported
   expect(finding?.message).toContain('no leader was elected');
 });
 
+it('does not take a change as complete if the status omits isMembershipPending', () => {
+  const omitsField: typeof createMultiPaxosEngine = (options) => {
+    const engine = createMultiPaxosEngine(options);
+    const fullStatus = engine.status.bind(engine);
+    engine.status = () => {
+      const { isMembershipPending: _, ...status } = fullStatus();
+      return status;
+    };
+    return engine;
+  };
+  const script = readScript('paxos/new-voter-votes-beyond-a-gap.json');
+  expect(runScript(script, paxosSubject({ createPaxos: omitsField })).finding).toBeUndefined();
+});
+
 function readScript(file: string): Script {
   return parseScript(fs.readFileSync(new URL(file, folder), 'utf8'));
 }

@@ -372,7 +372,7 @@ export class SimulatedNode {
   /** Tells the ledger if the status shows a change as complete. Only the leader and removed nodes track that. */
   #reportCompletedChange(): void {
     const status = guardEngine(this.id, () => this.status());
-    if (status === undefined || status.isMembershipPending) return;
+    if (status?.isMembershipPending !== false) return;
     const isMember = status.membership.members.some(({ id }) => id === this.id);
     if (isMember && status.role !== 'leader') return;
     this.#world.ledger.changeCompleted(status.membershipIndex ?? status.commitIndex);
