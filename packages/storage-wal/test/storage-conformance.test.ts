@@ -1,14 +1,21 @@
-/** Runs the conformance suite for storages on a simulated drive that loses unsynced data. */
+/** Runs the conformance suite for storages on a simulated drive that loses unsynced data, and on a real directory. */
+import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Random } from '@synod/core';
 import { SimulatedDrive } from '@synod/testing';
 import { type StorageDisk, storageCases } from '@synod/testing/conformance';
-import { describe, it } from 'vitest';
-import { openWal, type WalSettings } from '../src/index.js';
+import { afterAll, describe, it } from 'vitest';
+import { nodeFileSystem, openWal, type WalSettings, type WalStorage } from '../src/index.js';
 
 let disks = 0;
 
+function incarnationOf(number: number): string {
+  return `${number}`.padStart(32, '0');
+}
+
 function simulated(settings: WalSettings): StorageDisk {
-  const incarnation = `${++disks}`.padStart(32, '0');
+  const incarnation = incarnationOf(++disks);
   const drive = new SimulatedDrive({ random: new Random(disks), blockBytes: 64 });
   return {
     open() {
@@ -38,4 +45,39 @@ describe.each([
 ] as const)('storage conformance: the log, %s', (_, settings) => {
   const pause = () => new Promise<void>((resolve) => setImmediate(resolve));
   for (const { name, run } of storageCases({ newDisk: () => simulated(settings), pause })) it(name, run);
+});
+
+describe('storage conformance: the log in a real directory', () => {
+  const folders: string[] = [];
+
+  /**
+   * A killed process leaves the directory as it is. The test copies it, so that pending writes do not affect the copy.
+   */
+  async function newDisk(): Promise<StorageDisk> {
+    const root = await mkdtemp(join(tmpdir(), 'synod-contract-'));
+    folders.push(root);
+    let start = 0;
+    let storage: WalStorage | undefined;
+    const incarnation = incarnationOf(++disks);
+    const folder = () => join(root, `${start}`);
+    await nodeFileSystem(root).makeDirectory('0');
+    return {
+      async open() {
+        storage = await openWal({ fileSystem: nodeFileSystem(folder()), incarnation });
+        return storage;
+      },
+      async crash() {
+        await cp(folder(), join(root, `${start + 1}`), { recursive: true });
+        start++;
+        await storage?.close();
+      },
+    };
+  }
+
+  afterAll(async () => {
+    for (const folder of folders) await rm(folder, { recursive: true });
+  });
+
+  const pause = () => new Promise<void>((resolve) => setTimeout(resolve, 1));
+  for (const { name, run } of storageCases({ newDisk, pause })) it(name, run);
 });
