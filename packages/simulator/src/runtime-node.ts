@@ -70,6 +70,8 @@ const quietEvents: readonly string[] = ['applied', 'saved', 'proposed', 'committ
 const startRetryMs = 300;
 /** Maximum time for which a closing node waits for its calls, in milliseconds. */
 const drainMs = 1000;
+/** Maximum duration of a start or a close, in milliseconds. It is far longer than any drawn fault. */
+const transitionMsMax = 300_000;
 /** Values of `retainedEntries`. With `few`, even a brief disconnection can make a follower need a snapshot. */
 const retention = { few: 5, many: 100 };
 
@@ -144,6 +146,7 @@ export class RuntimeNode {
     if (!this.isDown || this.isOff) return;
     this.state = 'starting';
     const process = this.machine.begin();
+    this.#failIfStuck('nodes start');
     this.#cluster.world.log(this.id, () => `starts at ${this.address} ${JSON.stringify(wrong)}`);
     await this.#unlessEnded(this.#open(wrong).catch((error: unknown) => this.#stopped(process, error)));
   }
@@ -170,6 +173,7 @@ export class RuntimeNode {
     const { running, open, machine } = this;
     if (this.state !== 'up' || running === undefined || open === undefined) return;
     this.state = 'closing';
+    this.#failIfStuck('closes end');
     this.#cluster.world.log(this.id, () => (isGraceful ? 'drains and closes' : 'closes'));
     const { process } = machine;
     const drain = async () => {
@@ -239,6 +243,17 @@ export class RuntimeNode {
         };
         outcome.then(settled, settled);
       });
+    });
+  }
+
+  /** Reports a violation of `rule` if the process stays in its current state, which would otherwise hang the run. */
+  #failIfStuck(rule: 'nodes start' | 'closes end'): void {
+    const { world } = this.#cluster;
+    const { process } = this.machine;
+    const { state } = this;
+    world.after(transitionMsMax * 1000, () => {
+      if (process === this.machine.process && state === this.state)
+        world.fail(rule, `${this.id} is still ${state} after ${transitionMsMax} ms`);
     });
   }
 

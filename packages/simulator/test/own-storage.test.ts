@@ -81,3 +81,10 @@ it('detects a storage that reports a full disk although there is space', async (
   });
   expect(finding?.rule).toBe('nodes start');
 });
+
+it('reports a start that hangs outside the phase with faults', async () => {
+  const storage: OpenStorage = () => new Promise(() => {});
+  const script = { seed: 1, nodes: 3, durationMs: 100, startsAlone: true, faults: [] };
+  const { failure } = await simulate({ engine, workload: registerWorkload(), storage, script });
+  expect(failure?.finding?.rule).toBe('nodes start');
+});

@@ -136,3 +136,12 @@ describe('the real runtime in virtual time', () => {
     expect(await runRuntimeOn(script, 'raft')).toEqual(first);
   }, 60_000);
 });
+
+it('reports a close that hangs outside the phase with faults', async () => {
+  const hang = () => new Promise<void>(() => {});
+  const openNode: typeof openInternalNode = async (options) =>
+    Object.assign(await openInternalNode(options), { close: hang, stop: hang });
+  const script = { seed: 1, nodes: 2, durationMs: 100, startsAlone: true, faults: [] };
+  const { finding } = await runRuntime(script, subjectFor({ engine: 'raft' }, { openNode }));
+  expect(finding).toMatchObject({ rule: 'closes end', message: expect.stringContaining('is still closing') });
+});
