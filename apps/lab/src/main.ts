@@ -1,7 +1,7 @@
 /**
  * `npm run lab -- NAME`: benchmarks, simulations and checks that take too long for tests. Each has its own folder here.
  */
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 
 interface Subcommand {
   /** One-line description for the list. */
@@ -56,9 +56,16 @@ if (subcommand === undefined) {
 } else {
   const loaded = await subcommand.load();
   if ('run' in loaded) {
-    process.exitCode = await loaded.run(flags);
+    process.exitCode = await loaded.run(flags).catch(reportWrongFlag);
   } else {
     loaded.command.name(`npm run lab -- ${name}`);
     await loaded.command.parseAsync(flags, { from: 'user' });
   }
+}
+
+/** Prints the error about a flag without its stack, and returns the exit code. Throws any other error again. */
+function reportWrongFlag(error: unknown): number {
+  if (!(error instanceof InvalidArgumentError)) throw error;
+  process.stderr.write(`error: ${error.message}\n`);
+  return 2;
 }

@@ -11,7 +11,13 @@ import { bugNamed } from './bugs/planted-bug.js';
 import { exploreCommand } from './exploration/explore-single-decree.js';
 import { allRuntimeFaults } from './runtime/runtime-simulation.js';
 import { type BatchOptions, bugsFor, runBatch, simulationFor, withPlantedBug } from './seed-runner.js';
-import { engineNames, type Outputs, type RunOptions } from './simulation.js';
+import {
+  engineNames,
+  type Outputs,
+  type RunnableScript,
+  type RunOptions,
+  type Simulation,
+} from './simulation.js';
 
 interface Flags extends BatchOptions {
   readonly script?: string;
@@ -144,9 +150,7 @@ function faultsOf(kinds: readonly string[]): (text: string) => readonly string[]
 async function runOne(flags: Flags): Promise<number> {
   const { simulation, parts } = await withPlantedBug(flags);
   const { script: given, seeds, log, record } = flags;
-  const json =
-    given === undefined || given.trimStart().startsWith('{') ? given : await fs.readFile(given, 'utf8');
-  const script = json === undefined ? simulation.draw(seeds[0]) : simulation.parse(json);
+  const script = given === undefined ? simulation.draw(seeds[0]) : await readScript(given, simulation);
   // The files are written afterwards, because a simulated process cannot do real I/O.
   const lines: string[] = [];
   const blocks: Uint8Array[] = [];
@@ -160,6 +164,14 @@ async function runOne(flags: Flags): Promise<number> {
   });
   console.log(`${explanation}\ntrace hash ${result.traceHash}`);
   return result.rule === undefined ? 0 : 1;
+}
+
+async function readScript(given: string, simulation: Simulation): Promise<RunnableScript> {
+  try {
+    return simulation.parse(given.trimStart().startsWith('{') ? given : await fs.readFile(given, 'utf8'));
+  } catch (error) {
+    throw new InvalidArgumentError(`--script needs a script as JSON or as a file: ${String(error)}`);
+  }
 }
 
 /**
