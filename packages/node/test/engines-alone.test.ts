@@ -1,5 +1,5 @@
 /** Both engines as a first-time user drives them: without a runtime, and perhaps without TypeScript. */
-import type { ConsensusEngine, EngineMessage } from '@synod/core';
+import { type ConsensusEngine, DurableState, type EngineMessage } from '@synod/core';
 import { createMultiPaxosEngine, SingleDecreePaxos } from '@synod/paxos';
 import { createRaftEngine } from '@synod/raft';
 import { describe, expect, it } from 'vitest';
@@ -42,6 +42,21 @@ describe.each([
 ])('the engine of %s', (codec, create) => {
   const group = (): Engine[] => members.map((id) => create({ id, members }));
   const data = Uint8Array.of(1, 2, 3);
+
+  it('names the other engine if it is restarted from the state of that one', () => {
+    const isRaft = create === createRaftEngine;
+    const other = (isRaft ? createMultiPaxosEngine : createRaftEngine)({ id: 'a', members });
+    const state = new DurableState();
+    state.apply(other.takeEffects()?.save ?? expect.unreachable());
+    expect(() => create({ id: 'a', members, recovered: state.recover() })).toThrow(
+      `saved by ${isRaft ? 'Multi-Paxos' : 'Raft'}`,
+    );
+  });
+
+  it('asks for the snapshot if it is restarted from a compacted log without it', () => {
+    const recovered = { discarded: { index: 10, term: 1 }, entries: [] };
+    expect(() => create({ id: 'a', members, recovered })).toThrow('set recovered.snapshot');
+  });
 
   it('needs only an id and the members, in any order', () => {
     const engines: Engine[] = members.map((id) => create({ id, members: [...new Set([id, ...members])] }));

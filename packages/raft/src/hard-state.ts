@@ -25,6 +25,8 @@ export interface HardState {
 }
 
 const formatVersion = 1;
+/** First byte of a hard state of `@synod/paxos`. */
+const paxosFormatVersion = 0x50;
 
 /** The hard state of a node that was never started. */
 export const blankHardState: HardState = { term: 0, votedFor: undefined, commitIndex: 0, startNumber: 0 };
@@ -79,6 +81,10 @@ export function writeHardState(
 export function decodeHardState(bytes: Uint8Array): HardState {
   const reader = new ByteReader(bytes);
   const version = reader.u8();
+  if (version === paxosFormatVersion)
+    throw new DecodeError(
+      'the hard state was saved by Multi-Paxos, and Raft cannot read it: start this node with Multi-Paxos',
+    );
   if (version !== formatVersion) {
     throw new DecodeError(
       `raft hard state has format version ${version}: this release reads version ${formatVersion}`,

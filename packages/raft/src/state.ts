@@ -66,13 +66,7 @@ export function createState(options: RaftOptions): RaftState {
   const hardState = recovered.hardState === undefined ? blankHardState : decodeHardState(recovered.hardState);
   const snapshot = recovered.snapshot;
   const log = new RaftLog(recovered.discarded, recovered.entries);
-  if (snapshot === undefined) {
-    invariant(log.discarded.index === 0, 'a snapshot must cover the discarded prefix of the log');
-  } else {
-    invariant(
-      snapshot.index >= log.discarded.index,
-      'the newest snapshot must cover the discarded prefix of the log',
-    );
+  if (snapshot !== undefined) {
     // A crash after saving a leader's snapshot, but before replacing the log, leaves the old log beside the new
     // snapshot. Finish replacing the log now.
     if (!log.matches(snapshot)) log.reset({ index: snapshot.index, term: snapshot.term });

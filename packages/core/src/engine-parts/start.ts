@@ -4,7 +4,7 @@ import { describeValue } from '../checks/describe-value.js';
 import type { RecoveredState } from '../contracts/durable.js';
 import type { EngineStart } from '../engine/engine.js';
 import { createMembership, type Membership } from '../engine/membership.js';
-import { InvalidArgumentError } from '../errors.js';
+import { InvalidArgumentError, invariant } from '../errors.js';
 import { logStart, type NodeId, parseNodeId } from '../ids.js';
 import type { Optional } from '../options.js';
 import { field } from './inputs.js';
@@ -87,5 +87,9 @@ function checkRecovered(recovered: RecoveredState): RecoveredState {
   field.entries(entries, 'recovered.entries');
   if (hardState !== undefined) field.bytes(hardState, 'recovered.hardState');
   if (snapshot !== undefined) field.snapshot(snapshot, 'recovered.snapshot');
+  invariant(
+    (snapshot?.index ?? 0) >= discarded.index,
+    `a snapshot must cover the discarded entries up to ${discarded.index}: set recovered.snapshot to the metadata of the newest stored snapshot`,
+  );
   return { ...recovered, entries: entries.map(withoutProposal) };
 }

@@ -28,6 +28,7 @@ export interface HardState {
 
 /** First byte of the record. Raft uses another value, so that each engine refuses the storage of the other. */
 const formatVersion = 0x50;
+const raftFormatVersion = 1;
 
 /** The hard state of a node that was never started. */
 export const blankHardState: HardState = { promised: 0, decided: 0, startNumber: 0, votesAgain: [] };
@@ -70,6 +71,10 @@ export function encodeHardState(state: HardState): Bytes {
 export function decodeHardState(bytes: Uint8Array): HardState {
   const reader = new ByteReader(bytes);
   const version = reader.u8();
+  if (version === raftFormatVersion)
+    throw new DecodeError(
+      'the hard state was saved by Raft, and Multi-Paxos cannot read it: start this node with Raft',
+    );
   if (version !== formatVersion) {
     throw new DecodeError(
       `paxos hard state has format version ${version}: this release reads version ${formatVersion}`,
