@@ -53,7 +53,9 @@ export async function runCounters(folder, engine, compile, install) {
   const read = (file) => fs.readFileSync(path.join(root, file), 'utf8');
   const paxos =
     "import { createMultiPaxosEngine as createEngine, multiPaxosMessageCodec as codec } from '@synod/paxos';";
-  const guide = read('docs/examples/engine-counter.ts');
+  // A node that has just started does not lead, so it refuses this command.
+  const refused = "console.log('at the start', JSON.stringify(await propose(Uint8Array.of(1))));";
+  const guide = read('docs/examples/engine-counter.ts') + refused;
   // docs/test/durable-counter.test.ts begins with one node. Here, all three start together.
   const [, readme, threePeers] = /## A durable cluster.*?```js\n(.*?)```.*?```ts\n(.*?)\n```/s.exec(
     read(`packages/${engine}/README.md`),
@@ -84,7 +86,16 @@ export async function runCounters(folder, engine, compile, install) {
       );
       assert.ok(totals.at(-1) > 10, `${name}: ${id} has counted only to ${totals.at(-1)}`);
     }
+    if (name === 'guide') checkOutcomes(lines.join('\n'));
   }
+}
+
+/** Checks that the counter of the guide reports refusals, and gives each command its own result. */
+function checkOutcomes(output) {
+  assert.match(output, /^at the start .*"effect":"none"/m);
+  const results = output.match(/^outcome \{ total: \d+/gm) ?? [];
+  assert.ok(results.length > 10, `only ${results.length} commands have a result`);
+  assert.deepEqual(results, [...new Set(results)]);
 }
 
 function filesOf(example) {
