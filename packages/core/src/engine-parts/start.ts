@@ -89,7 +89,7 @@ function checkRecovered(recovered: RecoveredState): RecoveredState {
   if (snapshot !== undefined) field.snapshot(snapshot, 'recovered.snapshot');
   invariant(
     (snapshot?.index ?? 0) >= discarded.index,
-    `a snapshot must cover the discarded entries up to ${discarded.index}: set recovered.snapshot to the metadata of the newest stored snapshot`,
+    `a snapshot must cover the discarded entries up to ${discarded.index}: set recovered.snapshot to the metadata of the newest stored snapshot. If that is lost, add the node again with a new id`,
   );
   return { ...recovered, entries: entries.map(withoutProposal) };
 }
