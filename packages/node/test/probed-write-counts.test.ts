@@ -38,7 +38,7 @@ async function probe(nodes: AddressedNodes, changes: Partial<Probe> = {}): Promi
   );
 }
 
-it('an only voter stops if a probe shows that it lacks writes', async () => {
+it('a sole voter stops if a probe shows that it lacks writes', async () => {
   const nodes = await onlyVoter();
   expect(await probe(nodes)).toBe('DATA_LOST');
   await nodes.until(() => nodes.failures.has('a'));
@@ -53,13 +53,13 @@ it.each<[string, Partial<Probe>, string | undefined]>([
   ['no incarnation of the receiver', { receiver: { id: 'a', incarnation: undefined } }, undefined],
   ['another epoch', { epoch: '1-0123456789abcdef' }, 'WRONG_EPOCH'],
   ['an unexpected address', { address: 'ws://copy:7000' }, 'WRONG_ADDRESS'],
-])('an only voter keeps running after a probe with %s', async (_, changes, code) => {
+])('a sole voter keeps running after a probe with %s', async (_, changes, code) => {
   const nodes = await onlyVoter();
   expect(await probe(nodes, changes)).toBe(code);
   expect(await nodes.write('a')).toBe(2);
 });
 
-it('an only voter ignores the count in the probe of a member', async () => {
+it('a sole voter ignores the count in the probe of a member', async () => {
   const nodes = await onlyVoter();
   await nodes.ended(nodes.node('a').members.add('z', addressOf('z')));
   expect(await probe(nodes)).toBeUndefined();

@@ -15,7 +15,7 @@ import {
 
 afterEach(closeNodes);
 
-/** Connects two nodes through a proxy. Their clock stands still, so no timeout ends a wait by itself. */
+/** Connects two nodes through a proxy. Their clock is not advanced, so no timeout ends a wait by itself. */
 async function startBehindProxy() {
   const clock = new ManualClock();
   const b = await startNode('b', { peers: { a: 'ws://127.0.0.1:1' }, clock });
@@ -159,7 +159,7 @@ describe('close with drainMs', () => {
   });
 
   it('ends as soon as nothing is open, and rejects invalid values', async () => {
-    // This clock stands still, so no timeout can end the wait.
+    // This clock is not advanced, so no timeout can end the wait.
     const { a, b } = await startPair({ clock: new ManualClock() });
     for (const drainMs of [-1, Number.NaN, 2 ** 31])
       expect(await failureOf(a.transport.close({ drainMs }))).toMatchObject({ code: 'INVALID_ARGUMENT' });

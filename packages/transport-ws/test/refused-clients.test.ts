@@ -38,7 +38,7 @@ it.each([
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const accepted = new Promise<Socket>((resolve) => server.once('connection', resolve));
-  // The clock stands still, so no timeout closes the connection.
+  // The clock is not advanced, so no timeout closes the connection.
   const b = await startNode('b', { peers, token, listen: { server, path: '/b' }, clock: new ManualClock() });
   const { rawPeer } = await connectTo(b);
   rawPeer.socket.send(first);

@@ -50,7 +50,7 @@ const sum = (values: number[]) => values.reduce((total, value) => total + value,
 
 describe.each([
   { clock: 'advances', stepMs: 0.05, stepsMax: 15 / 0.05 },
-  { clock: 'stands still', stepMs: 0, stepsMax: 15 / 0.004 },
+  { clock: 'does not advance', stepMs: 0, stepsMax: 15 / 0.004 },
 ])('with a clock that $clock', ({ stepMs, stepsMax }) => {
   it('bounds the sum of all work in a turn, and starves no kind of it', async () => {
     const loop = eventLoop(stepMs);

@@ -5,8 +5,8 @@
  *
  * Each turn has a time budget: one part for the requests of clients, and a reserved part for applying entries and for
  * snapshots. Between its steps, work checks whether time is left. Besides reading the clock, the scheduler counts a
- * small fixed cost for each step. The budget therefore also runs out in a simulation, whose clock stands still while
- * code runs.
+ * small fixed cost for each step. The budget therefore also runs out in a simulation, whose clock does not advance
+ * while code runs.
  */
 import type { Clock, Defer } from '@synod/core';
 
