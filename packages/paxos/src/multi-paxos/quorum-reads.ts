@@ -72,6 +72,7 @@ export function receiveVotesAnswer(state: PaxosState, message: VotesAnswer): voi
 function countAnswers(state: PaxosState, round: QuorumRound): void {
   const { quorums, memberships } = state;
   // If the membership has changed, answers of the old members are not sufficient, and the read starts again.
+  // `answerQuorumReads` ensures that by itself. This check only avoids counting the answers with the wrong quorums.
   if (memberships.latest.index !== round.membershipIndex) return;
   if (quorums.phase1((voter) => round.answers.has(voter)) !== 'won') return;
   // Wait at least for the slot of the membership entry. The slots up to that entry were decided by the previous
