@@ -10,6 +10,27 @@ describe('§5.2 leader election', () => {
     for (const node of cluster.nodes.values()) expect(node.engine.status().leader).toBe(leader);
   });
 
+  it.each([1, 2])(
+    'a sole voter waits for the save of its vote, with %i saves in flight',
+    (savesInFlightMax) => {
+      const n1 = new TestCluster({ ids: ['n1'], savesInFlightMax }).node('n1');
+      n1.autoSave = false;
+      n1.restart();
+      n1.step({ type: 'campaign' });
+      n1.saveOldest();
+      expect(n1.role).toBe('candidate');
+      n1.saveOldest();
+      expect(n1.role).toBe('leader');
+    },
+  );
+
+  it('a candidate does not vote for a rival of the same term', () => {
+    const cluster = new TestCluster({ ids: ['n1', 'n2'], preVote: false });
+    for (const id of ['n1', 'n2']) cluster.step(id, { type: 'campaign' });
+    cluster.receive(cluster.network.splice(0));
+    expect(cluster.network).toMatchObject([{ granted: false }, { granted: false }]);
+  });
+
   it('heartbeats keep followers from campaigning', () => {
     const cluster = new TestCluster();
     cluster.elect('n1');

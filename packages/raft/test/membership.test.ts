@@ -532,3 +532,17 @@ describe('a node that is removed and added again in one term (the rejoin bug)', 
     expect(cluster.node('n3').members).toBe('n1 n2 (n3)');
   });
 });
+
+it('a new leader leaves a committed joint membership only after it has committed an entry of its term', () => {
+  const cluster = new TestCluster();
+  const n2 = cluster.node('n2');
+  const membership = { ...membersOf('n1 n2'), outgoingVoters: ['n1', 'n2', 'n3'] };
+  n2.disk.snapshot = { index: 2, term: 1, membership };
+  n2.restart();
+  n2.step({ type: 'campaign' });
+  for (const preVote of [true, false])
+    cluster.receive([{ type: 'vote', from: 'n1', to: 'n2', term: 2, preVote, granted: true }]);
+  expect([n2.role, n2.members]).toEqual(['leader', 'n1 n2 / n1 n2 n3']);
+  cluster.tick(4);
+  expect(n2.members).toBe('n1 n2');
+});

@@ -12,7 +12,7 @@ import {
 export { membersOf } from '@synod/testing';
 
 /** Options of a test cluster. Limits apply to all nodes. */
-export interface TestClusterOptions extends RaftLimits, Pick<EngineStart, 'limits'> {
+export interface TestClusterOptions extends RaftLimits, Pick<EngineStart, 'limits' | 'savesInFlightMax'> {
   readonly ids?: readonly NodeId[];
   /** Nodes that also run, but are not members at first. */
   readonly spare?: readonly NodeId[];
