@@ -73,6 +73,19 @@ describe.each(engineNames)('with %s', (engine) => {
     expect(await total('n3')).toBe(10);
   });
 
+  it('a node starts above its previous term each time that its log is lost', async () => {
+    const { nodes, drive, member, start, kill } = await startCluster(engine);
+    await kill('n1');
+    for (let losses = 0; losses < 2; losses++) {
+      const { term } = member('n2').node.status().engine;
+      await kill('n2');
+      for (const file of drive('n2').files()) if (file.endsWith('.log')) drive('n2').lose(file);
+      await start('n2');
+      await nodes.pass(20);
+      expect(member('n2').node.status().engine.term).toBeGreaterThan(term);
+    }
+  });
+
   it('a node that has lost its snapshot fetches one from a leader that keeps running', async () => {
     const { drive, member, start, kill, total, snapshotOf } = await startCluster(engine, 3);
     await start('n3');

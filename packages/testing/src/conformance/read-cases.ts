@@ -159,6 +159,13 @@ export const readCases: EngineCases = {
     );
   },
 
+  'uses no lease while a transfer waits for its target': (engine) => {
+    const cluster = clusterWithLeader(engine, { lease });
+    cluster.propose('n1', 'x');
+    cluster.step('n1', { type: 'transferLeadership', to: 'n2' });
+    assert(!answersAlone(cluster, 'lease'), 'a read during a transfer needs a quorum');
+  },
+
   'binds a voter anew with each heartbeat, also if that arrives just after a pause': (engine) => {
     const cluster = clusterWithLeader(engine, { lease });
     cluster.tick(30);
