@@ -101,3 +101,9 @@ it.each([
     expect(isValidForHost(new X509Certificate(cert), host)).toBe(isValid);
   },
 );
+
+it('a common name does not make a certificate valid for a host, even if checkHost accepts it, as on Deno', () => {
+  const { cert } = issueCertificate(authority, { commonName: 'db1', dnsNames: ['db10'], days: 1 });
+  const lenient = Object.assign(new X509Certificate(cert), { checkHost: (name: string) => name });
+  expect(isValidForHost(lenient, 'db1')).toBe(false);
+});
