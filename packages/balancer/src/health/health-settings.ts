@@ -24,7 +24,10 @@ export interface EjectionOptions {
    * grows by at most 30 times this value. Default 1,000.
    */
   readonly ejectionMs?: number | undefined;
-  /** Maximum duration of an ejection, in milliseconds; at least `ejectionMs`. Default 300,000. */
+  /**
+   * Maximum duration of an ejection, in milliseconds; at least `ejectionMs`. After this long without an ejection, the
+   * next one is halved in every interval, even if some requests fail. Default 300,000.
+   */
   readonly ejectionMsMax?: number | undefined;
   /**
    * Limit on the fraction of ejected endpoints, from 0 to 1. Once it is reached, no more are ejected. With any value
