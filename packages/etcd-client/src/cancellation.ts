@@ -132,6 +132,7 @@ export class Deadline {
 /**
  * Waits for a promise, but at most for a time and until a signal is aborted.
  *
+ * @param limitMs - May be infinite.
  * @param promise - If omitted, the function just sleeps.
  * @returns The promise's value, or `undefined` if the wait ended before.
  */
@@ -145,7 +146,13 @@ export function waitAtMost<Value>(
   return new Promise<Value | undefined>((resolve, reject) => {
     const giveUp = () => resolve(undefined);
     stopListening = onAbort(signal, giveUp);
-    timer = setTimeout(giveUp, Math.min(Math.max(limitMs, 0), timerDelayMsMax));
+    // One timer lasts at most 24.8 days, so a longer wait needs several.
+    const setTimer = (leftMs: number) => {
+      if (leftMs > timerDelayMsMax)
+        timer = setTimeout(() => setTimer(leftMs - timerDelayMsMax), timerDelayMsMax);
+      else timer = setTimeout(giveUp, Math.max(leftMs, 0));
+    };
+    setTimer(limitMs);
     promise?.then(resolve, reject);
     if (signal?.aborted) giveUp();
   }).finally(() => {
