@@ -1,6 +1,6 @@
 /**
  * Handles a diverged node: one whose state differs, or may differ, from that of the other nodes. The node refuses
- * calls, takes and offers no snapshots, and tries to give up the leadership, but it still votes. A mark (a durable flag
+ * calls, takes and sends no snapshots, and tries to give up the leadership, but it still votes. A mark (a durable flag
  * in the storage) keeps it diverged across restarts. The divergence ends when a comparison of the nodes' digests
  * confirms the state (see `state-check.ts`), or when a peer's snapshot has replaced the state.
  */
@@ -13,6 +13,7 @@ import type { EventStream } from '../contracts/events.js';
 import type { AppliedState } from '../shared-parts/applied-state.js';
 import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { Lifecycle } from '../shared-parts/lifecycle.js';
+import type { SnapshotSender } from '../snapshots/snapshot-sender.js';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.js';
 import type { Marks } from '../storage-faults/marks.js';
 
@@ -29,6 +30,7 @@ interface Dependencies {
   readonly proposals: Proposals<unknown>;
   readonly reads: Reads;
   readonly taker: SnapshotTaker;
+  readonly sender: SnapshotSender;
 }
 
 const markName = 'diverged';
@@ -105,7 +107,7 @@ export class Divergence {
 
   /** Marks this node as diverged and fails its reads and proposals. Resolves after the attempt to store the mark. */
   #begin(index: LogIndex): Promise<void> {
-    const { id, engineKind, applied, digest, reads, proposals, taker, marks } = this.#deps;
+    const { id, engineKind, applied, digest, reads, proposals, taker, sender, marks } = this.#deps;
     const awaitsComparison = this.needsComparison && digest !== undefined;
     const error = new StateDivergedError(
       id,
@@ -118,6 +120,8 @@ export class Divergence {
     // Fail the pending proposals too, because their results would be computed from the diverged state.
     proposals.endAll(error);
     void taker.abandon('the state has diverged');
+    // A peer that installed the wrong state could help it to a majority.
+    sender.endAll('the state has diverged');
     return marks.set(markName, String(error.index));
   }
 }
