@@ -33,9 +33,9 @@ export function manualCluster(engine: EngineKind, founders: readonly string[]) {
         timeOfDay: () => 1e12 + clock.now(),
         node: { id, founders, engine, platform: { ...memoryPlatform(id, network, storage), clock } },
       });
-      const { machine: replica } = await node.open();
+      const internal = await node.open();
       onTestFinished(() => node.stop());
-      return Object.assign(node, { replica: replica as ReplicatedMachine });
+      return Object.assign(node, { internal, replica: internal.machine as ReplicatedMachine });
     },
     async pass(ms: number) {
       for (let passed = 0; passed < ms; passed += 10) {
