@@ -271,6 +271,17 @@ it('nodes that close together keep their majority until the work under a lock ha
   await closed;
 });
 
+it('a leader completes the writes that were made just before close()', async () => {
+  const ids = ['n1', 'n2', 'n3'];
+  const optionsOf = await clusterOf(...ids);
+  const stores = await Promise.all(ids.map((id) => embed(optionsOf(id))));
+  for (const store of stores) onTestFinished(() => store.close());
+  const leader = await vi.waitUntil(() => stores.find(({ id, leader }) => id === leader), 30_000);
+  const writes = ['a', 'b'].map((key) => leader.client.keys('').put(key, 1));
+  const outcomes = await Promise.allSettled([...writes, leader.close()]);
+  expect(outcomes.filter(({ status }) => status === 'rejected')).toEqual([]);
+});
+
 it('calls wait for a leader within their time limit, and fail without effect after it', async () => {
   const optionsOf = await clusterOf('n1', 'n2');
   await using first = await embed(optionsOf('n1'));
