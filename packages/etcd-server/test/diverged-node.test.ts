@@ -1,0 +1,97 @@
+/** What happens to the open calls of a follower when its state is found to differ from that of the other nodes. */
+import { setImmediate } from 'node:timers/promises';
+import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
+import { deferred, invariant } from '@synod/core/toolkit';
+import type { Call, Wire } from '@synod/etcd-client/internal/wire';
+import { memoryPlatform } from '@synod/node';
+import { parseSettings } from '@synod/node/internal';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { etcdError } from '../src/errors.js';
+import type { OpenStore } from '../src/etcd-server.js';
+import { StoreHost } from '../src/host/store-host.js';
+import { encodeControl } from '../src/kv/index.js';
+import { encodePut } from './kv/support/encoders.js';
+
+const founders = ['n1', 'n2', 'n3'];
+const command = encodePut({ key: 'a', value: '' });
+const put = ({ server }: OpenStore) => server.backend.kv.write(() => command);
+
+/** Returns a cluster with a wrong follower, one second before the first comparison of the states. */
+async function startCluster() {
+  const clock = new ManualClock();
+  const network = new MemoryNetwork();
+  const settings = parseSettings({}, 'store', { program: 'library' });
+  const stores = await Promise.all(
+    founders.map(async (id, at) => {
+      const storage = new MemoryNodeStorage(`${at + 1}`.repeat(32));
+      const platform = { ...memoryPlatform(id, network, storage), clock };
+      const store = await new StoreHost({ id, settings }).open({ platform, founders });
+      onTestFinished(() => store.node.stop());
+      return store;
+    }),
+  );
+  const pass = async (ms: number) => {
+    for (let passed = 0; passed < ms; passed += 10) {
+      clock.advance(10);
+      await setImmediate();
+    }
+  };
+  await pass(9000);
+  const [leader, wrong] = [true, false].map((leads) => stores.find(({ node }) => node.isLeader === leads));
+  invariant(leader !== undefined && wrong !== undefined, 'there is a leader');
+  wrong.machine.apply(0, command);
+  const untilDiverged = async () => {
+    await pass(2000);
+    expect(wrong.node.divergence).toBeDefined();
+  };
+  return { leader, wrong, pass, untilDiverged };
+}
+
+/** Delays the next call of a node to a peer, until the returned function is called. */
+function delayNextCall({ node: { peers } }: OpenStore): () => void {
+  const { promise, resolve } = deferred();
+  const callFor = peers.callFor.bind(peers);
+  vi.spyOn(peers, 'callFor').mockImplementationOnce((...given) => promise.then(() => callFor(...given)));
+  return resolve;
+}
+
+async function watch({ server }: OpenStore) {
+  const sink = { write: vi.fn(() => true), end: vi.fn() };
+  const call = { metadata: () => undefined } as unknown as Call;
+  const range = { key: Buffer.from('a'), rangeEnd: Buffer.from('b') };
+  const request = { createRequest: { ...range, startRevision: 0, watchId: 0n, filters: [] } };
+  await server.services.Watch.Watch(sink, call).onMessage(request as unknown as Wire<'WatchRequest'>);
+  expect(sink.write.mock.calls).toMatchObject([[{ created: true }]]);
+  sink.write.mockClear();
+  return sink;
+}
+
+it.each(['keys', 'fences'])('an open write has an unknown outcome if the %s are wrong', async (part) => {
+  const { leader, wrong, pass, untilDiverged } = await startCluster();
+  const deliver = delayNextCall(wrong);
+  const outcome = put(wrong).catch((error: unknown) => error);
+  await untilDiverged();
+  const entries = [wrong.server.backend.kv.fence(undefined)];
+  if (part === 'fences') wrong.machine.apply(0, encodeControl({ type: 'setMetadata', entries }));
+  deliver();
+  await pass(500);
+  expect(leader.machine.get('a')).toBeDefined();
+  expect(await outcome).toMatchObject({ code: 'OUTCOME_UNKNOWN', effect: 'unknown' });
+});
+
+it('an idle watch is ended', async () => {
+  const { wrong, untilDiverged } = await startCluster();
+  const sink = await watch(wrong);
+  await untilDiverged();
+  expect(sink.end).toHaveBeenCalledWith(etcdError('corrupt'));
+});
+
+it('a watch gets no events while the mark is being stored', async () => {
+  const { leader, wrong, pass, untilDiverged } = await startCluster();
+  const sink = await watch(wrong);
+  Object.assign(wrong.node.platform.storage.incarnations, { mark: () => new Promise(() => {}) });
+  await untilDiverged();
+  await Promise.all([put(leader), pass(500)]);
+  expect(sink.write).not.toHaveBeenCalled();
+  expect(sink.end).toHaveBeenCalledWith(etcdError('corrupt'));
+});
