@@ -202,7 +202,8 @@ export class Tokens {
 
   /** Returns a value that changes with the user's password. It reveals nothing, because the stored hash has a salt. */
   #stampOf(keyId: string, user: User | undefined): string {
-    return createHash('sha256').update(`${keyId} ${user?.password}`).digest('base64url').slice(0, 16);
+    const password = user?.version === undefined ? user?.password : `${user.password} ${user.version}`;
+    return createHash('sha256').update(`${keyId} ${password}`).digest('base64url').slice(0, 16);
   }
 }
 
