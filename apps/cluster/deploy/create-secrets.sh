@@ -16,6 +16,10 @@ fi
 cd secrets
 for token in peers.token clients.token; do
   [ -f "$token" ] || head -c 32 /dev/urandom | base64 > "$token"
+  if grep -q '^[[:space:]]*#' "$token"; then
+    echo "secrets/$token has a line that starts with #: delete that line" >&2
+    exit 1
+  fi
 done
 # For Prometheus and other clients that send the whole content of a file.
 head -n 1 clients.token > current.new && mv current.new current.token
