@@ -45,6 +45,16 @@ describe('the expiry of a certificate', () => {
     expect(expiry.problems()).toMatchObject([{ code: 'CERTIFICATE_EXPIRED' }]);
   });
 
+  it.each([
+    [{ insecureSkipVerify: true }, 0],
+    [{ insecureSkipVerify: true, mutual: true }, 2],
+  ])('is reported only if certificates are verified: %j', (settings, problems) => {
+    const cert = lasting(1);
+    expiry.follow('connections between nodes', { cert, ca: cert, ...settings });
+    pass(2);
+    expect(expiry.problems()).toHaveLength(problems);
+  });
+
   it('of the next one counts after a renewal', () => {
     expiry.follow('port for clients', { cert: lasting(90) });
     pass(70);
