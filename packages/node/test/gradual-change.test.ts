@@ -4,11 +4,10 @@ import { ConflictError, NotLeaderError, TimedOutError } from '../src/index.js';
 import type { InternalNode } from '../src/internal.js';
 import { changeMembershipWhenCaughtUp } from '../src/members/gradual-change.js';
 import { add } from './counter.js';
+import { ids, Nodes } from './nodes.js';
 import { eventually, TestCluster, type TestClusterOptions, type TestNode } from './raft-cluster.js';
 
 let cluster: TestCluster;
-
-afterEach(() => cluster.stopAll());
 
 async function startThree(options?: TestClusterOptions): Promise<TestNode> {
   cluster = new TestCluster(3, options);
@@ -52,6 +51,8 @@ function changeTo(
 const strict = { raft: { promotionLagEntriesMax: 0 } };
 
 describe('changeMembershipWhenCaughtUp', () => {
+  afterEach(() => cluster.stopAll());
+
   it('adds a new node as a learner, and replaces another node by it when it has caught up', async () => {
     const leader = await startThree(strict);
     const leaver = cluster.ids.find((id) => id !== leader.id) ?? '';
@@ -79,19 +80,6 @@ describe('changeMembershipWhenCaughtUp', () => {
     await change;
     expect(newcomer.counter.total).toBe(21);
     expect(membersOf(leader)).toContain('n4 voter');
-  });
-
-  it('times out with the reason for which it waited: the learner remains, and a second call continues', async () => {
-    const leader = await startThree(strict);
-    const target = voters('n1', 'n2', 'n3', 'n4');
-    const error = await stopped(changeTo(leader.node, target, { timeoutMs: 150 }));
-    expect(error).toBeInstanceOf(TimedOutError);
-    expect(error.message).toMatch(/learner n4 is \d+ entries behind/);
-    expect(membersOf(leader)).toContain('n4 learner');
-    await cluster.start('n4');
-    const index = await changeTo(leader.node, target);
-    expect(membersOf(leader)).toContain('n4 voter');
-    expect(await changeTo(leader.node, target)).toBe(index);
   });
 
   it('stops if the members are changed concurrently', async () => {
@@ -150,5 +138,43 @@ describe('changeMembershipWhenCaughtUp', () => {
     const change = changeTo(leader.node, voters('n1', 'n2'), { ifMembershipIndex: 7 });
     expect(await stopped(change)).toMatchObject({ code: 'CONFLICT' });
     expect(membersOf(leader).length).toBe(3);
+  });
+});
+
+describe('the time limit of changeMembershipWhenCaughtUp', () => {
+  const target = voters('n1', 'n2', 'n3', 'n4');
+
+  async function startInVirtualTime() {
+    const nodes = new Nodes('raft');
+    const options = { engineLimits: strict.raft };
+    const leader = await nodes.start('n1', options);
+    for (const id of ids.slice(1)) await nodes.start(id, options);
+    await nodes.ended(leader.node.members.transferLeadership('n1'));
+    await nodes.eventually(() => leader.node.propose(add(1)));
+    return { nodes, leader };
+  }
+
+  it('times out with the reason for which it waited: the learner remains, and a second call continues', async () => {
+    const { nodes, leader } = await startInVirtualTime();
+    const error = await nodes.ended(stopped(changeTo(leader.node, target, { timeoutMs: 150 })));
+    expect(error).toBeInstanceOf(TimedOutError);
+    expect(error.message).toMatch(/learner n4 is \d+ entries behind/);
+    expect(membersOf(leader)).toContain('n4 learner');
+    await nodes.start('n4');
+    const index = await nodes.ended(changeTo(leader.node, target));
+    expect(membersOf(leader)).toContain('n4 voter');
+    expect(await nodes.ended(changeTo(leader.node, target))).toBe(index);
+  });
+
+  it('keeps the reason if the last attempt times out before the engine gets it', async () => {
+    const { nodes, leader } = await startInVirtualTime();
+    const change = stopped(changeTo(leader.node, target, { timeoutMs: 150 }));
+    await nodes.pass(100);
+    // Timers and promises run, but the node gets no turn, as in a busy process.
+    for (let passedMs = 0; passedMs < 70; passedMs++) {
+      nodes.clock.advance(1);
+      await new Promise((resolve) => process.nextTick(resolve));
+    }
+    expect((await change).message).toMatch(/learner n4 is \d+ entries behind/);
   });
 });
