@@ -130,4 +130,7 @@ function print(document: MembersDocument, flags: EndpointFlags): void {
     clientUrl,
   ]);
   printTable([['node', 'role', 'peers', 'clients'], ...rows]);
+  const { waitsFor } = document;
+  if (waitsFor !== undefined)
+    process.stderr.write(`pending: ${waitsFor}. Do not stop a removed voter until the change is complete\n`);
 }
