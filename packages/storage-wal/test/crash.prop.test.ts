@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { openWal, type WalSettings, type WalStorage } from '../src/index.js';
 import { applyStep, modelAfter, printed, printedModel, StepSource, snapshotMeta } from './durable-model.js';
+import { newDrive, openOn, rejectionOf } from './test-storage.js';
 
 /** Error codes that a running storage may report when the disk fails. All others are bugs. */
 const crashErrors = ['STORAGE_FAILED', 'SNAPSHOT_FAILED'];
@@ -163,6 +164,32 @@ async function runStarts(
   }
 }
 
+/**
+ * Kills a node before a random sync of a directory. The power then fails before each such sync of the next start, and
+ * after that start. Faults at random operations would almost never hit two of these moments in a row.
+ */
+async function interruptDirectorySyncs(seed: number): Promise<void> {
+  const random = new Random(seed);
+  const settings = settingsOf(random);
+  const killed = newDrive();
+  const expected: Expected = { steps: [], acknowledged: 0, snapshotIndex: 0, peers: new Map() };
+  const storage = await openOn(killed, settings);
+  killed.failFrom('syncDirectory', random.integer(3, 10), 'EIO');
+  const error = await rejectionOf(runNode(storage, expected, random, 1000));
+  expect(error).toMatchObject({ cause: { code: 'EIO' } });
+  killed.kill();
+  for (let nth = 1, isOpen = false; !isOpen; nth++) {
+    const restarted = killed.copyAsIs();
+    restarted.failFrom('syncDirectory', nth, 'EIO');
+    isOpen = (await rejectionOf(openOn(restarted, settings))) === undefined;
+    for (let outcome = 0; outcome < 3; outcome++) {
+      const disk = restarted.copyAsIs();
+      disk.crash(random);
+      await checkRecovered(await openOn(disk, settings), { ...expected });
+    }
+  }
+}
+
 describe('a crash at any moment', () => {
   it('preserves a prefix of the writes that includes all acknowledged ones, and acknowledged snapshots and peers', async () => {
     const runs = Number(process.env.SYNOD_WAL_RUNS ?? 40);
@@ -170,6 +197,13 @@ describe('a crash at any moment', () => {
       fc.asyncProperty(fc.integer({ min: 0, max: 2 ** 31 }), (seed) => runStarts(seed, 6, 80)),
       { numRuns: runs, endOnFailure: true },
     );
+  }, 120_000);
+
+  it('is survived during the start after a kill, whichever unsynced names are kept', async () => {
+    await fc.assert(fc.asyncProperty(fc.integer({ min: 0, max: 2 ** 31 }), interruptDirectorySyncs), {
+      numRuns: 40,
+      endOnFailure: true,
+    });
   }, 120_000);
 
   it('is survived by long runs, in which segments are removed and old entries are moved', async () => {

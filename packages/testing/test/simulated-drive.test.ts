@@ -49,7 +49,7 @@ describe('a simulated drive', () => {
     await expect(file.write([Uint8Array.of(7)], 6)).rejects.toMatchObject({ code: 'ENOSPC' });
   });
 
-  it('loses names after the last sync of their folder, newest first', async () => {
+  it('keeps any subset of the changes of names since the last sync of their folder', async () => {
     const left = new Set<string>();
     for (const seed of seeds) {
       const drive = await driveWithLog(seed);
@@ -59,7 +59,22 @@ describe('a simulated drive', () => {
       drive.crash();
       left.add(drive.files().join(' '));
     }
-    expect([...left].sort()).toEqual(['first second', 'log', 'log second']);
+    expect([...left].sort()).toEqual(['first', 'first second', 'log', 'log second']);
+  });
+
+  it('never applies a rename to an earlier file of the same name', async () => {
+    const drive = await driveWithLog(1);
+    const fileSystem = drive.boot();
+    await fileSystem.remove('log');
+    await fileSystem.open('log', 'create');
+    await fileSystem.rename('log', 'empty');
+    const lengths = new Set<number>();
+    for (const seed of seeds) {
+      const copy = drive.copyAsIs();
+      copy.crash(new Random(seed));
+      if (copy.files().includes('empty')) lengths.add(copy.bytesOf('empty').length);
+    }
+    expect([...lengths]).toEqual([0]);
   });
 
   it('after a kill everything is readable, but not more durable than before', async () => {

@@ -84,11 +84,11 @@ export class DriveContents {
 type NameChange =
   | { readonly type: 'create'; readonly name: string; readonly file: DriveFile }
   | { readonly type: 'remove'; readonly name: string }
-  | { readonly type: 'rename'; readonly from: string; readonly to: string };
+  | { readonly type: 'rename'; readonly from: string; readonly to: string; readonly file: DriveFile };
 
 /**
- * The names in one directory, and their files: as processes see them, and as they would be after a power loss. Changes
- * become durable in their order, like on a journaling file system: a crash loses the latest ones.
+ * The names in one directory, and their files: as processes see them, and as they would be after a power loss. Each
+ * change is atomic, but `FileSystem` does not promise that unsynced changes reach the disk in their order.
  */
 class DriveFolder {
   #durable = new Map<string, DriveFile>();
@@ -127,10 +127,14 @@ class DriveFolder {
     for (const change of done) applyTo(this.#durable, change);
   }
 
-  /** Simulates a power loss. The oldest unsynced changes may be kept. */
+  /** Simulates a power loss. Any subset of the unsynced changes may be kept. */
   crash(random: Random): void {
-    const kept = random.integer(0, this.#changes.length + 1);
-    for (const change of this.#changes.splice(0).slice(0, kept)) applyTo(this.#durable, change);
+    const changes = this.#changes.splice(0);
+    const firstLost = random.integer(0, changes.length + 1);
+    // With a fork, the number of changes does not affect the caller's later random numbers.
+    const later = random.fork('later changes');
+    const kept = changes.filter((_, at) => at < firstLost || (at > firstLost && later.chance(0.5)));
+    for (const change of kept) applyTo(this.#durable, change);
     this.#current = new Map(this.#durable);
   }
 
@@ -149,7 +153,7 @@ class DriveFolder {
     copy.#current = copied(this.#current);
     copy.#changed = this.#changed;
     copy.#changes = this.#changes.map((change) =>
-      change.type === 'create' ? { ...change, file: copyOf(change.file) } : change,
+      change.type === 'remove' ? change : { ...change, file: copyOf(change.file) },
     );
     return copy;
   }
@@ -159,9 +163,8 @@ function applyTo(names: Map<string, DriveFile>, change: NameChange): void {
   if (change.type === 'create') names.set(change.name, change.file);
   else if (change.type === 'remove') names.delete(change.name);
   else {
-    const file = names.get(change.from);
-    if (file === undefined) return;
+    // If an earlier change was lost, `from` may be missing or name another file.
     names.delete(change.from);
-    names.set(change.to, file);
+    names.set(change.to, change.file);
   }
 }

@@ -34,7 +34,7 @@ export interface DriveOptions {
  * A simulated drive.
  *
  * @remarks After a crash, an unsynced write is kept, lost, or kept partly: its beginning, or some of its blocks.
- * Unsynced changes of a directory are kept up to a random point, and the later ones are lost.
+ * Any subset of the unsynced creations, renames and deletions of files is kept. A new directory is durable at once.
  *
  * @example An unsynced file may be lost in a crash.
  * ```ts

@@ -58,8 +58,9 @@ export class SimulatedFileSystem implements FileSystem {
       const source = this.#drive.contents.locate(from);
       const target = this.#drive.contents.locate(to);
       if (source.folder !== target.folder) throw driveError('EXDEV', to);
-      if (source.folder.find(source.name) === undefined) throw driveError('ENOENT', from);
-      source.folder.change({ type: 'rename', from: source.name, to: target.name });
+      const file = source.folder.find(source.name);
+      if (file === undefined) throw driveError('ENOENT', from);
+      source.folder.change({ type: 'rename', from: source.name, to: target.name, file });
     });
   }
 
