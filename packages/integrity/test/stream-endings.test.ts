@@ -85,6 +85,15 @@ describe('a client whose server closes', () => {
     },
   );
 
+  it('reads no end that the server has not sent, although its own upload has succeeded', async () => {
+    const { client, server } = new Link();
+    client.end('request');
+    await wait(500);
+    server.destroy();
+    await wait(500);
+    expect(await after(500, text(client))).toEqual(['ERR_STREAM_PREMATURE_CLOSE']);
+  });
+
   it('fails if it has not ended, and there was no answer', async () => {
     const { client, server } = await connected();
     client.resume().write('the first half');
