@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { deferred } from '@synod/core/toolkit';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { sealHello, sealProof, sealWelcome } from '../src/handshake/handshake-frames.js';
@@ -74,6 +75,22 @@ describe('without the token', () => {
     listener.socket.send(sealWelcome());
     expect(await listener.frame(2)).toMatchObject({ type: 'refuse', refusal: { code: 'UNAUTHENTICATED' } });
     expect(a.recorder.all('admit')).toEqual([]);
+  });
+
+  it('a payload in the place of the proof is not delivered', async () => {
+    const unprotected = await startNode('b', { peers });
+    const recording = await RawPeer.connect(urlOf(unprotected));
+    await recording.completeHandshake();
+    await untilUp(unprotected, 'a');
+    unprotected.transport.send('a', bytesOf('early'));
+    const [payloadFrame] = await once(recording.socket, 'message');
+    const b = await startNode('b', { peers, token });
+    const rawPeer = await RawPeer.connect(urlOf(b));
+    rawPeer.socket.send(sealHello(helloOfA({ nonce: new Uint8Array(32) })));
+    rawPeer.socket.send(payloadFrame);
+    await rawPeer.closed;
+    expect(b.recorder.payloads).toEqual([]);
+    expect(await rawPeer.frame(1)).toMatchObject({ refusal: { code: 'MALFORMED' } });
   });
 
   it('every part of a replayed handshake is refused', async () => {

@@ -193,3 +193,11 @@ it('mistakes in the declaration are refused at once', async () => {
   // @ts-expect-error This is no schema.
   expect(() => withSchema({}, () => 1)).toThrow('Standard Schema');
 });
+
+it('concurrent calls get their own results', async () => {
+  const { a, b } = await startPair();
+  const methods = { double: (number: number) => 2 * number };
+  typedCalls(b.transport, methods);
+  const call = typedCalls<typeof methods>(a.transport);
+  expect(await Promise.all([1, 2, 3].map((number) => call('b', 'double', number)))).toEqual([2, 4, 6]);
+});

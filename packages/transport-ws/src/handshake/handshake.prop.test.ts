@@ -179,6 +179,25 @@ describe('two handshakes with tokens', () => {
     expect(b.receive(sealProof(own))).toMatchObject({ refusal: { code: 'UNAUTHENTICATED' } });
   });
 
+  it('refuse a node that is not a peer before any proof', () => {
+    const held = 'a token of enough bytes';
+    const [hello = expect.unreachable()] = new Handshake(withToken({ ...dialer, id: 'a2' }, held)).open();
+    const b = new Handshake(withToken(listener, held));
+    expect(b.receive(hello)).toMatchObject({ refusal: { code: 'UNKNOWN_NODE' } });
+  });
+
+  it('refuse a second proof, and stay refused when the admission then succeeds', () => {
+    const held = 'a token of enough bytes';
+    const a = new Handshake(withToken(dialer, held));
+    const b = new Handshake(withToken(listener, held));
+    const [hello = expect.unreachable()] = a.open();
+    const [answer = expect.unreachable()] = b.receive(hello).send;
+    const [proof = expect.unreachable()] = a.receive(answer).send;
+    const steps = [proof, sealWelcome(), proof].map((frame) => b.receive(frame).type);
+    expect(steps).toEqual(['admit', 'wait', 'refused']);
+    expect(b.decide(undefined)).toEqual({ type: 'wait', send: [] });
+  });
+
   it('refuse a proof with any flipped bit', () => {
     const held = 'a token of enough bytes';
     const authentication = new TokenProof(parseTokens(held));
