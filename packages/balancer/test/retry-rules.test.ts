@@ -62,6 +62,13 @@ describe('no retry follows', () => {
     expect(await send({}, { budget: noBudget() }).end(0, 'ECONNRESET')).toBe('ECONNRESET');
   });
 
+  it('a response to a POST, whatever isFailure throws', async () => {
+    const isFailure = () => {
+      throw Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
+    };
+    expect(await send({ method: 'POST' }, { isFailure }).end(0, 200)).toBe('ECONNREFUSED');
+  });
+
   it('an abort', async () => {
     const caller = new AbortController();
     const { end } = send({ signal: caller.signal });
