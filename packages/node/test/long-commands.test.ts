@@ -2,10 +2,10 @@
 import type { Steps } from '@synod/core';
 import { expect, it, vi } from 'vitest';
 import { add, type Count, Counter } from './counter.js';
-import { openSolo, stateOf } from './single-node.js';
+import { openSolo, type SoloOptions, stateOf } from './single-node.js';
 
 /** Holds a wrong total while it applies the command 7, until it is released. Each step takes 10 ms. */
-async function openWithLongCommand(finish: () => void = () => {}) {
+async function openWithLongCommand(finish: () => void = () => {}, options: SoloOptions = {}) {
   const control = { isHeld: true, steps: 0 };
   class SlowCounter extends Counter {
     applyInSteps(index: number, command: Uint8Array): Steps<Count> | undefined {
@@ -20,7 +20,7 @@ async function openWithLongCommand(finish: () => void = () => {}) {
       return this.apply(index, command);
     }
   }
-  const solo = await openSolo({ counter: new SlowCounter() });
+  const solo = await openSolo({ counter: new SlowCounter(), ...options });
   const now = solo.clock.now.bind(solo.clock);
   vi.spyOn(solo.clock, 'now').mockImplementation(() => now() + 10 * control.steps);
   await solo.node.propose(add(1));
@@ -52,6 +52,21 @@ it('a requested snapshot is taken after the last step', async () => {
   control.isHeld = false;
   await Promise.all([long, taken]);
   expect(snapshot).toHaveBeenCalledOnce();
+});
+
+it('a snapshot that becomes due is not taken between two steps', async () => {
+  const { node, counter, control } = await openWithLongCommand(undefined, { snapshotEntries: 2 });
+  const totals: number[] = [];
+  vi.spyOn(counter, 'snapshot').mockImplementation(() => {
+    totals.push(counter.total);
+    return [];
+  });
+  const calls = [2, 7].map((amount) => node.propose(add(amount)));
+  await expect.poll(() => control.steps).toBeGreaterThan(2);
+  control.isHeld = false;
+  await Promise.all(calls);
+  expect(totals).toHaveLength(1);
+  expect([3, 10]).toContain(totals[0]);
 });
 
 it('closing ends the command that has begun, and no other', async () => {

@@ -124,6 +124,7 @@ export class SnapshotTaker {
   shortenLog(): void {
     const { applied, driver } = this.#deps;
     const { isRunning } = this.#deps.lifecycle;
+    // `take` checks for a divergence too. This check keeps the retained entries, as a diverged node sends no snapshot.
     if (!isRunning || applied.divergence !== undefined) return;
     const { snapshot, firstIndex } = driver.status();
     if (snapshot.index !== applied.index) this.take();
