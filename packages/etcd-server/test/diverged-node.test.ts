@@ -1,4 +1,4 @@
-/** What happens to the open calls of a follower when its state is found to differ from that of the other nodes. */
+/** What happens to the calls of a follower when its state is found to differ from that of the other nodes. */
 import { setImmediate } from 'node:timers/promises';
 import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { deferred, invariant } from '@synod/core/toolkit';
@@ -13,6 +13,7 @@ import { encodeControl } from '../src/kv/index.js';
 import { encodePut } from './kv/support/encoders.js';
 
 const founders = ['n1', 'n2', 'n3'];
+const call = { metadata: () => undefined } as unknown as Call;
 const command = encodePut({ key: 'a', value: '' });
 const put = ({ server }: OpenStore) => server.backend.kv.write(() => command);
 
@@ -57,7 +58,6 @@ function delayNextCall({ node: { peers } }: OpenStore): () => void {
 
 async function watch({ server }: OpenStore) {
   const sink = { write: vi.fn(() => true), end: vi.fn() };
-  const call = { metadata: () => undefined } as unknown as Call;
   const range = { key: Buffer.from('a'), rangeEnd: Buffer.from('b') };
   const request = { createRequest: { ...range, startRevision: 0, watchId: 0n, filters: [] } };
   await server.services.Watch.Watch(sink, call).onMessage(request as unknown as Wire<'WatchRequest'>);
@@ -77,6 +77,21 @@ it.each(['keys', 'fences'])('an open write has an unknown outcome if the %s are 
   await pass(500);
   expect(leader.machine.get('a')).toBeDefined();
   expect(await outcome).toMatchObject({ code: 'OUTCOME_UNKNOWN', effect: 'unknown' });
+});
+
+it('a new write is refused before it is checked against the state', async () => {
+  const { wrong, untilDiverged } = await startCluster();
+  await untilDiverged();
+  const create = vi.fn(() => command);
+  await expect(wrong.server.backend.write(call, () => true, create)).rejects.toBe(wrong.node.divergence);
+  expect(create).not.toHaveBeenCalled();
+});
+
+it('a stale read is refused during a long command too', async () => {
+  const { wrong, untilDiverged } = await startCluster();
+  await untilDiverged();
+  vi.spyOn(wrong.machine, 'isApplying', 'get').mockReturnValue(true);
+  await expect(wrong.server.backend.kv.readable()).rejects.toBe(wrong.node.divergence);
 });
 
 it('an idle watch is ended', async () => {

@@ -48,6 +48,20 @@ describe('snapshots', () => {
     expect(restored.stats()).toEqual(store.machine.stats());
   });
 
+  it('contain nothing that changes while they are read', () => {
+    const store = storeWithAllRecordKinds();
+    for (let count = 0; count < 40; count++) store.put('large', new Uint8Array(30_000));
+    const hash = store.machine.hash();
+    const snapshot = store.machine.snapshot();
+    store.put('a', '3');
+    store.apply(encodeGrantLease({ id: 3n, ttlSeconds: 60 }));
+    store.apply(encodeSetMetadata([['name', 'later']]));
+    store.apply(encodeCompact(store.machine.revision));
+    const restored = new KvStateMachine();
+    restoreFrom(restored, joined(snapshot));
+    expect(restored.hash()).toBe(hash);
+  });
+
   it('of an empty store can be restored', () => {
     const restored = storeWithAllRecordKinds().machine;
     restoreFrom(restored, joined(new KvStateMachine().snapshot()));

@@ -119,6 +119,27 @@ it('a query sees one state, and space is reclaimed after it has ended or was aba
   expect(Array.from({ length: 9 }, () => machine.reclaim())).toContain(false);
 });
 
+it.each(['queryInSteps', 'lockQueryInSteps'] as const)(
+  '%s keeps its versions while space is reclaimed',
+  (query) => {
+    const store = new TestStore();
+    const { machine } = store;
+    for (let id = 1n; id <= count; id++) {
+      store.apply(encodeGrantLease({ id, ttlSeconds: 9 }));
+      store.put(`k${id.toString(16)}`, new Uint8Array(100), { lease: id });
+    }
+    const range = { key: Buffer.from('k'), rangeEnd: Buffer.from('l'), keysOnly: true };
+    const sort = { target: 'createRevision', order: 'descending' } as const;
+    const steps = machine[query]({ success: [{ type: 'range', ...range, sort }] });
+    const result = interleaved(steps, () => {
+      store.delete(all);
+      store.apply(encodeCompact(machine.revision));
+      machine.reclaim();
+    });
+    expect(readResponse(result, 'range').kvs.length).toBe(count);
+  },
+);
+
 it.each([
   ['a deletion', encodeDeleteRange({ ...all, prevKv: true })],
   ['a revocation', encodeRevokeLease(1n)],
@@ -130,6 +151,7 @@ it.each([
     machine.range({ ...all, countOnly: true }).count,
     [...machine.changesSince(3)].length,
     [...machine.history(nameOf(0))].length,
+    [...machine.versions()].length,
     machine.hashAt(),
     machine.digest(),
   ];
