@@ -1,15 +1,19 @@
 /** Who may call what: every call of etcd's API and every route of the client port, against every kind of caller. */
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { methods } from '@synod/etcd-client/internal/wire';
+import { encodeFrame, methods, openChannels } from '@synod/etcd-client/internal/wire';
 import { memoryPlatform } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { AccessControl, anyUser } from '../src/auth/access-control.js';
 import { ClientPort } from '../src/host/client-port.js';
 import { StoreHost } from '../src/host/store-host.js';
 import { StoreObserver } from '../src/host/store-observer.js';
 import { probeRoutes } from '../src/services/probes.js';
 import { acceptedCallers, callTable } from './support/call-table.js';
 import { jsonClient, started } from './support/clients.js';
+
+afterAll(cleanUp);
 
 const token = 'the-token-of-all-clients';
 const operatorToken = 'the-token-of-the-operators';
@@ -59,8 +63,8 @@ const table: Readonly<Record<string, readonly [program: string, application: str
 };
 
 /** Opens a node with two users, and returns the headers of each caller. */
-async function open(program: 'node' | 'library') {
-  const observer = new StoreObserver({ id: 'n1', cluster: 'test', program });
+async function open(program: 'node' | 'library', record?: { readonly directory: string }) {
+  const observer = new StoreObserver({ id: 'n1', cluster: 'test', program, record });
   const security = { tokens: [token], ...(program === 'library' && { operatorTokens: [operatorToken] }) };
   const port = { addresses: [{ host: '127.0.0.1', port: 0 }], security } as const;
   const settings = parseSettings({ bcryptCost: 4 }, 'store');
@@ -73,7 +77,7 @@ async function open(program: 'node' | 'library') {
   onTestFinished(() => host.close());
   await host.port?.listen();
   const network = new MemoryNetwork({ cluster: 'test', defer: setImmediate });
-  const { node } = await host.open({
+  const { node, server } = await host.open({
     platform: memoryPlatform('n1', network, new MemoryNodeStorage('0'.repeat(32))),
   });
   await host.publish('n1', []);
@@ -98,7 +102,7 @@ async function open(program: 'node' | 'library') {
     root: await login('root'),
     operator: { authorization: `Bearer ${operatorToken}` },
   };
-  return { endpoint, callers, node };
+  return { endpoint, callers, node, observer, backend: server.backend };
 }
 
 it('lists every route', () => {
@@ -156,4 +160,192 @@ it.each(['gRPC', 'JSON'] as const)('each call accepts only the listed callers ov
   const accepted = await acceptedCallers(endpoint, protocol);
   for (const [row, [method, , callers]] of callTable.entries())
     expect.soft(accepted[row], `${method} in row ${row}`).toBe(callers);
+});
+
+it("a gRPC call needs the port's token, even with the login of root", async () => {
+  const { endpoint, callers } = await open('node');
+  const [channel] = openChannels(endpoint);
+  onTestFinished(() => channel?.close());
+  const method = methods.find((each) => each.method === 'Status') ?? expect.unreachable();
+  const metadata = { token: callers.root['grpc-metadata-token'] };
+  const request = { method, frame: encodeFrame(method.request, {}), metadata };
+  const error = await new Promise((onEnd) => channel?.start(request, { onFrame: () => true, onEnd }));
+  expect(String(error)).toContain('has no token');
+});
+
+it('the name in a certificate counts only with commonNameAuth, and only if that user exists', async () => {
+  const { backend } = await open('node');
+  const check = (commonName: string, commonNameAuth: boolean) => {
+    const access = new AccessControl(backend.kv, { ...backend.settings, commonNameAuth });
+    return access.check({ commonName, metadata: () => undefined, timeoutMs: undefined }, anyUser);
+  };
+  expect(check('root', true)).toEqual({ user: 'root' });
+  expect(() => check('root', false)).toThrow('user name is empty');
+  expect(() => check('deleted', true)).toThrow('permission denied');
+});
+
+it('the log omits entries that are not applied, because one of them may enable authentication', async () => {
+  const { node, observer } = await open('node');
+  using applied = vi.spyOn(node, 'appliedIndex', 'get');
+  applied.mockReturnValue(3);
+  expect(observer.log(50).entries.at(-1)?.index).toBe(3);
+});
+
+describe('when the users change during a request', () => {
+  const key = btoa('a');
+  // A request without a login gets this error too, because the port's token is then taken for a login.
+  const invalidToken = { message: 'etcdserver: invalid auth token' };
+  const newPassword = { name: 'root', password: 'new' };
+
+  /** Holds the next call of a method back until `change` has completed. */
+  function before<Name extends string>(
+    owner: Record<NoInfer<Name>, (...given: never[]) => unknown>,
+    name: Name,
+    change: () => Promise<unknown>,
+  ): void {
+    const method = owner[name];
+    owner[name] = async (...given) => {
+      owner[name] = method;
+      await change();
+      return await method.apply(owner, given);
+    };
+  }
+
+  /** Opens a node whose authentication is disabled until `enable` is called. */
+  async function unsecured(record?: { readonly directory: string }) {
+    const opened = await open('node', record);
+    const headers = opened.callers.token;
+    await jsonClient(opened, opened.callers.root)('auth/disable');
+    const call = jsonClient(opened, headers);
+    const statusOf = async (method: string, path: string) => {
+      const body = method === 'PUT' ? '{}' : null;
+      const response = await fetch(`${opened.endpoint}/v1/${path}`, { method, headers, body });
+      await response.body?.cancel();
+      return response.status;
+    };
+    return { ...opened, call, statusOf, enable: () => call('auth/enable') };
+  }
+
+  it.each([
+    ['kv/range', { key }],
+    ['kv/txn', { success: [{ request_range: { key } }] }],
+    ['lease/timetolive', {}],
+    ['lease/leases', {}],
+    ['election/leader', { name: key }],
+    ['auth/user/list', {}],
+    ['maintenance/alarm', {}],
+    ['cluster/member/list', { linearizable: true }],
+    ['cluster/member/add', {}],
+    ['cluster/member/remove', {}],
+  ])('%s is checked after a read barrier', async (path, body) => {
+    const { backend, call, enable } = await unsecured();
+    before(backend.kv, 'barrier', enable);
+    expect(await call(path, body)).toMatchObject(invalidToken);
+  });
+
+  it.each([
+    ['PUT', 'members/n2', 'members'],
+    ['DELETE', 'members/n2', 'members'],
+    ['POST', 'transfer-leadership', 'members'],
+    ['DELETE', 'alarms', 'alarms'],
+    ['POST', 'compact', 'compact'],
+    ['PUT', 'frozen', 'setFrozen'],
+    ['DELETE', 'frozen', 'setFrozen'],
+    ['GET', 'backup', 'backup'],
+  ] as const)('%s /v1/%s is checked after a read barrier', async (method, path, action) => {
+    const { node, observer, statusOf, enable } = await unsecured();
+    const execute = vi.spyOn(observer, action);
+    before(node, 'read', enable);
+    expect(await statusOf(method, path)).toBe(401);
+    expect(execute).not.toHaveBeenCalled();
+  });
+
+  it.each(['lease/keepalive', 'maintenance/snapshot'])(
+    '%s waits until a starting node has caught up',
+    async (path) => {
+      const { node, backend, call, enable } = await unsecured();
+      vi.spyOn(node, 'hasCaughtUp', 'get').mockReturnValue(false);
+      before(backend.kv, 'readable', enable);
+      expect(await call(path)).toMatchObject(invalidToken);
+    },
+  );
+
+  it.each([
+    ['kv/range', { key, range_end: btoa('b') }],
+    ['auth/user/list', {}],
+  ])('%s is checked again when it reads', async (path, body) => {
+    const { backend, call, enable } = await unsecured();
+    before(backend.pacer, 'run', enable);
+    expect(await call(path, body)).toMatchObject(invalidToken);
+  });
+
+  it('the hash is checked again before it is sent', async () => {
+    const { observer, statusOf, enable } = await unsecured();
+    before(observer, 'statusWithHash', enable);
+    expect(await statusOf('GET', 'status?hash')).toBe(401);
+  });
+
+  it('a recording is checked again before it is sent', async () => {
+    const { observer, statusOf, enable } = await unsecured({ directory: await temporaryDirectory('access') });
+    before(observer.recorder ?? expect.unreachable(), 'newest', enable);
+    expect(await statusOf('GET', 'recording')).toBe(401);
+  });
+
+  it('an anonymous write in flight is refused after `auth enable`', async () => {
+    const { node, call, enable } = await unsecured();
+    before(node, 'submit', enable);
+    expect(await call('kv/put', { key })).toMatchObject(invalidToken);
+  });
+
+  it('a write in flight with an earlier login is refused after `auth enable`', async () => {
+    const { endpoint, callers, node } = await open('node');
+    const root = jsonClient({ endpoint }, callers.root);
+    before(node, 'submit', async () => {
+      await root('auth/disable');
+      await root('auth/enable');
+    });
+    expect(await root('kv/put', { key })).toMatchObject(invalidToken);
+  });
+
+  it('each attempt of a write is checked and submitted without yielding', async () => {
+    const { endpoint, callers, node, backend } = await open('node');
+    const root = jsonClient({ endpoint }, callers.root);
+    const check = backend.access.check.bind(backend.access);
+    let isJustChecked = false;
+    vi.spyOn(backend.access, 'check').mockImplementation((...given) => {
+      isJustChecked = true;
+      queueMicrotask(() => {
+        isJustChecked = false;
+      });
+      return check(...given);
+    });
+    const submit = node.submit.bind(node);
+    const attempts: boolean[] = [];
+    vi.spyOn(node, 'submit').mockImplementation(async (command, options) => {
+      if (!Buffer.from(command).includes('the key')) return await submit(command, options);
+      attempts.push(isJustChecked);
+      // This sets a fence, so the first attempt is refused.
+      if (attempts.length === 1) await root('auth/enable');
+      return await submit(command, options);
+    });
+    await root('kv/put', { key: btoa('the key') });
+    expect(attempts).toEqual([true, true]);
+  });
+
+  it('a login with the old password fails if the node learns of the new one at its barrier', async () => {
+    const { endpoint, callers, backend } = await open('node');
+    const root = jsonClient({ endpoint }, callers.root);
+    before(backend.kv, 'barrier', () => root('auth/user/changepw', newPassword));
+    const { message } = await root('auth/authenticate', { name: 'root', password: 'root' });
+    expect(String(message)).toContain('authentication failed');
+  });
+
+  it('a login with the old password gets an invalid token if its check was slow', async () => {
+    const { endpoint, callers, backend } = await open('node');
+    const root = jsonClient({ endpoint }, callers.root);
+    before(backend.access.passwords, 'check', () => root('auth/user/changepw', newPassword));
+    const login = await root('auth/authenticate', { name: 'root', password: 'root' });
+    const late = jsonClient({ endpoint }, { ...callers.token, 'grpc-metadata-token': String(login.token) });
+    expect(await late('auth/user/list')).toMatchObject(invalidToken);
+  });
 });

@@ -67,6 +67,12 @@ describe('a download of the recording', () => {
     expect(await request()).toBe(200);
   });
 
+  it('is refused until the node has applied what it has committed itself', async () => {
+    const { status, request } = await serve();
+    status.engine = { ...status.engine, commitIndex: 9 };
+    expect(await request()).toBe(503);
+  });
+
   it('omits earlier starts while the node cannot know whether it is behind', async () => {
     await (await record()).recording.close('done');
     const { status, port } = await serve();

@@ -1,5 +1,6 @@
 /** The epoch of founders that were prepared separately begins with a command. */
 import { expect, it } from 'vitest';
+import { Accounts, accountChanges } from '../../src/auth/accounts.js';
 import { encodeControl, encodeTransaction, KvStateMachine } from '../../src/kv/index.js';
 
 const begin = (revision: number) => encodeControl({ type: 'beginEpoch', revision });
@@ -20,4 +21,12 @@ it('only the first command begins a deferred epoch, also after a snapshot', () =
   machine.apply(4, put);
   machine.apply(5, begin(2000));
   expect(machine).toMatchObject({ awaitsEpoch: false, revision: 1001, compactRevision: 1000 });
+});
+
+it('a new epoch deletes the keys of login tokens', () => {
+  const machine = new KvStateMachine();
+  const entries = [accountChanges.tokenKeys([{ id: 'a', publicKey: 'b' }])];
+  machine.apply(1, encodeControl({ type: 'setMetadata', entries }));
+  machine.beginEpoch(1000);
+  expect(new Accounts(machine.metadata).tokenKeys).toEqual([]);
 });

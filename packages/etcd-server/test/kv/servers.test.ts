@@ -2,6 +2,7 @@
 import { finishSteps } from '@synod/node/internal/tasks';
 import { expect, it } from 'vitest';
 import { encodeTagged, type Transaction } from '../../src/kv/index.js';
+import { KeyValueStore } from '../../src/kv/store/key-value-store.js';
 import {
   encodeCompact,
   encodeGrantLease,
@@ -81,4 +82,10 @@ it('query refuses writes and deep nesting, and limits the keys of past revisions
   expect(() => query(nested)).toThrow(/put or a deletion/);
   for (let depth = 0; depth < 20_000; depth++) nested = { success: [{ type: 'transaction', ...nested }] };
   expect(() => query(nested)).toThrow(/nested 33 deep/);
+});
+
+it('the metadata changes in one step, so that no check of permissions sees a part of a change', () => {
+  const entries = Array.from({ length: 10_000 }, (_, index) => [`user ${index}`, ''] as const);
+  const steps = new KeyValueStore(1).control(1, { type: 'setMetadata', entries });
+  expect(steps.next().done).toBe(true);
 });
