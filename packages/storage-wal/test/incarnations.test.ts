@@ -1,6 +1,7 @@
 import { Random } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { openWal } from '../src/index.js';
+import { prepareSegment, publishSegment } from '../src/log/segment-chain.js';
 import { incarnation, newDrive, openOn, rejectionOf } from './test-storage.js';
 
 const other = 'ab'.repeat(16);
@@ -61,6 +62,17 @@ describe('the incarnation register', () => {
       await storage.close();
       expect((await openOn(disk)).incarnations.own).toBe(storage.incarnations.own);
     }
+  });
+
+  it('is not created again for a log that has more than an empty first segment', async () => {
+    const disk = newDrive();
+    const fileSystem = disk.boot();
+    await fileSystem.makeDirectory('wal');
+    for (const sequence of [1, 2]) {
+      await prepareSegment(fileSystem, { incarnation, sequence, firstBatch: 1 });
+      await publishSegment(fileSystem, sequence);
+    }
+    await expect(openOn(disk)).rejects.toThrow('an identity file');
   });
 
   it('rejects malformed incarnations', async () => {

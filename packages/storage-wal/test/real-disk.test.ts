@@ -73,6 +73,16 @@ describe('a storage on the real disk', () => {
     await storage.close();
   });
 
+  it('gets a new incarnation after its directory was wiped', async () => {
+    const first = await openWalDirectory(directory, { reserveBytes: 0 });
+    await first.close();
+    await rm(directory, { recursive: true });
+    const second = await openWalDirectory(directory, { reserveBytes: 0 });
+    await second.close();
+    expect(second.incarnations.own).not.toBe(first.incarnations.own);
+    expect(second.incarnations.admitted).toBe(false);
+  });
+
   it('recovers everything after a restart', async () => {
     const storage = await openWalDirectory(directory);
     await storage.save(writeOf([entryOf(1), entryOf(2)], { hardState: Uint8Array.of(9) }));
