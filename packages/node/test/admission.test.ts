@@ -1,16 +1,31 @@
 import { type HelloRefusal, StorageFullError } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
+import {
+  type Introduction,
+  readIdentityMessage,
+  writeIdentityMessage,
+} from '../src/identity/identity-messages.js';
 import { IncarnationLostError } from '../src/index.js';
+import { hang } from './nodes.js';
 import { settled } from './scripted-engine.js';
-import { incarnation, openSolo } from './single-node.js';
+import { incarnation, openSolo, type Solo, type SoloOptions, stateOf } from './single-node.js';
 
 const other = 'f'.repeat(32);
 const lost: HelloRefusal = { code: 'INCARNATION_LOST', reason: 'recorded with another incarnation' };
 const voters = ['n1', 'n2', 'n3'];
+const note = new Uint8Array([1, 1, 0x61, 0, 0]);
 
-async function openFirstTime() {
-  const solo = await openSolo({ founders: voters, actsAlone: false });
+/** Connects a peer whose introduction differs from that of the node by `changes`. */
+function introduce({ transport }: Solo, peer: string, changes: Partial<Introduction>): void {
+  transport.handler.onPeerUp(peer);
+  const own = readIdentityMessage(transport.sent.at(-1)?.payload ?? expect.unreachable());
+  if (own.type !== 'introduction') throw new Error(`the node sent ${own.type} instead of its introduction`);
+  transport.handler.onPayload(peer, writeIdentityMessage({ ...own, ...changes }));
+}
+
+async function openFirstTime(options?: SoloOptions) {
+  const solo = await openSolo({ founders: voters, actsAlone: false, ...options });
   return { ...solo, types: () => solo.events.map(({ event }) => event.type) };
 }
 
@@ -18,7 +33,7 @@ describe('a node before its admission', () => {
   it('does not process ticks, messages or proposals, and reports what it waits for', async () => {
     const { node, engine, transport, tick } = await openFirstTime();
     await tick(5);
-    transport.handler.onPayload('n2', new Uint8Array([1, 1, 0x61, 0, 0]));
+    transport.handler.onPayload('n2', note);
     await settled();
     expect(engine.inputs).toEqual([]);
     await expect(node.propose(new Uint8Array())).rejects.toMatchObject({
@@ -53,6 +68,43 @@ describe('a node before its admission', () => {
     expect(engine.inputsOf('tick').length).toBe(1);
     expect(storage.reopen().incarnations.admitted).toBe(true);
     expect(types()).toContain('admitted');
+  });
+
+  it('gives its engine no input while the admission is being saved', async () => {
+    const { node, engine, transport, tick, saves, types } = await openFirstTime({ holdsSaves: true });
+    for (const peer of ['n2', 'n3']) transport.connect(peer);
+    await tick();
+    node.campaign();
+    transport.handler.onPayload('n2', note);
+    // The node would report this malformed payload if it decoded it.
+    transport.handler.onPayload('n2', note.subarray(0, 2));
+    expect(engine.inputs).toEqual([]);
+    expect(types()).not.toContain('payloadDropped');
+    await saves.release();
+    expect(node.status().state).toBe('running');
+  });
+
+  it('neither starts nor restarts if it is refused while the admission is being saved', async () => {
+    const { node, transport, storage, types } = await openFirstTime();
+    for (const peer of ['n2', 'n3']) transport.connect(peer);
+    transport.handler.onRefused('n4', lost);
+    await expect(node.failed).rejects.toBeInstanceOf(IncarnationLostError);
+    expect(types()).not.toContain('admitted');
+    await expect(openFirstTime({ storage: storage.reopen() })).rejects.toBeInstanceOf(IncarnationLostError);
+  });
+
+  it('saves no admission while the mark of a refusal is being saved', async () => {
+    const { transport, storage, tick } = await openFirstTime({ founders: ['n1'], probedWithinMs: 20 });
+    Object.assign(storage.incarnations, { mark: hang });
+    transport.handler.onRefused('n2', lost);
+    await tick(5);
+    expect(storage.incarnations.admitted).toBe(false);
+  });
+
+  it('keeps its list of voters if a peer reports none', async () => {
+    const solo = await openFirstTime();
+    introduce(solo, 'n2', { voters: [], index: 9 });
+    expect(solo.node.status().admission.acceptancesNeeded).toBe(2);
   });
 
   it('stops permanently if a peer has recorded another incarnation, with an error that contains the remedy', async () => {
@@ -112,6 +164,7 @@ describe('a hello of a peer', () => {
     const answer = transport.handler.admit({ id: 'n2', incarnation: other });
     await settled();
     expect(storage.incarnations.known('n2')).toBeUndefined();
+    expect(await stateOf(answer)).toBe('pending');
     await saves.release();
     expect(await answer).toBeUndefined();
     expect(storage.incarnations.known('n2')).toBe(other);
@@ -157,5 +210,40 @@ describe('a hello of a peer', () => {
     const refusal = await transport.handler.admit({ id: 'n2', incarnation: other });
     expect(refusal).toMatchObject({ reason: expect.stringContaining('storage failed') });
     await expect(node.failed).rejects.toMatchObject({ code: 'STORAGE_FAILED' });
+  });
+});
+
+describe('the epoch of a node', () => {
+  const epoch = '0-0123456789abcdef';
+  const otherEpoch = '0-fedcba9876543210';
+  // The node is not the first founder, so it learns the epoch from its peers.
+  const founders = ['n0', 'n1', 'n2'];
+
+  it.each(['during', 'after'])(
+    'is stored and never shortened if it is learned %s the admission',
+    async (when) => {
+      const solo = await openFirstTime({ founders, holdsSaves: true });
+      const { transport, saves, storage } = solo;
+      for (const peer of ['n0', 'n2']) transport.connect(peer);
+      if (when === 'after') await saves.release();
+      introduce(solo, 'n0', { epoch });
+      introduce(solo, 'n2', { epoch: '0' });
+      while (saves.size > 0) await saves.release();
+      const { node } = await openFirstTime({ founders, storage: storage.reopen() });
+      expect(node.epoch).toBe(epoch);
+    },
+  );
+
+  it('must match before a peer is recorded, and before its messages reach the engine', async () => {
+    const solo = await openFirstTime({ founders });
+    const { node, transport, storage, engine } = solo;
+    for (const peer of ['n0', 'n2']) introduce(solo, peer, { epoch });
+    await node.admitted;
+    const refusal = await transport.handler.admit({ id: 'n3', incarnation: other, epoch: otherEpoch });
+    expect(refusal?.code).toBe('WRONG_EPOCH');
+    expect(storage.incarnations.known('n3')).toBeUndefined();
+    introduce(solo, 'n3', { epoch: otherEpoch });
+    for (const peer of ['n2', 'n3']) transport.handler.onPayload(peer, note);
+    expect(engine.inputsOf('receive')).toMatchObject([{ message: { from: 'n2' } }]);
   });
 });

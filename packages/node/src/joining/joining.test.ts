@@ -36,3 +36,12 @@ it.each([
     expect(() => check('b'.repeat(32))).toThrow('another disk');
   },
 );
+
+it.each([
+  ['the sole voter', 'n3'],
+  ['a founder that no longer votes', 'n2'],
+])('refuses an empty node that is %s', (_, id) => {
+  const members = [{ id: 'n3', role: 'voter' as const }];
+  const cluster: MemberList = { cluster: '', engine: 'raft', founders: ['n1', 'n2'], index: 9, members };
+  expect(() => checkEmptyNode({ id, incarnation: 'a'.repeat(32) }, cluster)).toThrow('another disk');
+});
