@@ -280,5 +280,6 @@ export const runtimeBugs = withFaults(bugs, 5, {
   'snapshot-taken-late': ['slowDisk', 'slowDisk', 'slowDisk', 'slowDisk', 'kill', 'kill', 'isolate'],
   'free-space-not-checked': ['fullDisk', 'fullDisks'],
   'failed-sync-ignored': ['diskError', 'powerLosses'],
+  'tail-cut-at-damage': ['powerLosses'],
   'tail-cut-too-far': ['powerLoss', 'powerLosses'],
 });
