@@ -123,3 +123,14 @@ it('an update uses the last of its time if the key is not overloaded', async () 
   );
   expect(await outcomesAfter(2, updates)).toMatchObject([{ code: 'TIMED_OUT' }, 1, 2]);
 });
+
+it.each(['update', 'txn', 'delete'] as const)('%s is not repeated if its answer is lost', async (call) => {
+  const client = open({ onWritten: () => true });
+  const keys = client.keys<number>('');
+  const calls = {
+    update: () => keys.update('a', (count = 0) => count + 1),
+    txn: () => client.txn({ write: [keys.putting('a', 1)] }),
+    delete: () => keys.delete('a', { when: [keys.unchanged('b', undefined)] }),
+  };
+  await Promise.all([expect(calls[call]()).rejects.toMatchObject({ effect: 'unknown' }), pass(1)]);
+});

@@ -1,9 +1,10 @@
 /** The embedded store, with all nodes in this process. */
-import { cpSync, mkdirSync, rmdirSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { Connection, openChannels } from '@synod/etcd-client/internal/wire';
 import { readBackupHeader } from '@synod/node/backup';
+import { processTable } from '@synod/node/internal';
 import { injectDiskFault } from '@synod/testing/disk-faults';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -111,6 +112,43 @@ describe('a single node', () => {
     rmdirSync(obstacle);
     await using second = await embed(options);
     expect(await second.client.tryLock('job')).toBeUndefined();
+  });
+
+  it('keeps the lock of work that may still run, although a later user of the directory has ended', async () => {
+    const options = { ...(await single()), client: { onWarning() {} } };
+    const own = vi.spyOn(processTable, 'own');
+    const hasEnded = vi.spyOn(processTable, 'hasEnded').mockImplementation((name) => name === 'ended');
+    for (const name of ['running', 'ended']) {
+      own.mockReturnValue(name);
+      const store = await embed(options);
+      await store.client.lock(name, { ttlMs: 600_000 });
+      await store.close({ timeoutMs: 0 });
+    }
+    await using last = await embed(options);
+    expect(await last.client.tryLock('running')).toBeUndefined();
+    expect(hasEnded).toHaveBeenCalledWith('running');
+  });
+
+  it('that is shared revokes the leases of an ended process, but not of work that may still run', async () => {
+    const options = { ...(await single()), serve: { port: await reservePorts() } };
+    await using store = await openSharedStore(options);
+    const session = await store.client.session({ ttlMs: 600_000 });
+    const connection = new Connection(openChannels(`127.0.0.1:${options.serve.port}`));
+    onTestFinished(() => connection.close());
+    vi.spyOn(processTable, 'isRunning').mockImplementation((name) =>
+      name === 'unseen' ? undefined : name !== 'ended',
+    );
+    const folder = join(options.directory, 'clients');
+    const leaseOf = (prefix: number) => BigInt(2 ** 32 + prefix) << 26n;
+    for (const [prefix, name] of ['ended', 'unseen'].entries()) {
+      await connection.call('LeaseGrant', { ID: leaseOf(prefix), TTL: 600 });
+      writeFileSync(join(folder, `${prefix}`), name);
+    }
+    // The node lists the folder again after a write.
+    await store.client.keys('').put('a', 1);
+    await expect.poll(() => readdirSync(folder)).toHaveLength(1);
+    const { leases } = await connection.call('LeaseLeases', {});
+    expect(new Set(leases.map(({ ID }) => ID))).toEqual(new Set([leaseOf(1), session.id]));
   });
 
   it('ends a close with a limit although the disk hangs, and keeps the directory until it answers', async () => {

@@ -112,6 +112,12 @@ function repeat(attempt: (timeoutMs: number) => Promise<unknown>): Promise<unkno
   });
 }
 
+function installSnapshot(from: KvStateMachine, to: KvStateMachine): void {
+  const restore = to.restore();
+  for (const chunk of from.snapshot()) restore.write(chunk);
+  restore.finish();
+}
+
 /** Returns a cluster whose leader `first` has granted a lease of ten seconds `ageMs` ago. */
 async function leaseOfAge(ageMs: number) {
   const cluster = new Cluster();
@@ -184,6 +190,16 @@ it('a late revocation spares a new lease with the same id', async () => {
   cluster.apply(encodeRevokeLease(1n));
   cluster.apply(grant);
   await applyLate();
+  await cluster.expectFullTtl();
+});
+
+it('an old timer spares a new lease with the same id that arrives in a snapshot', async () => {
+  const { cluster } = await leaseOfAge(3000);
+  const ahead = new KvStateMachine();
+  installSnapshot(cluster.machine, ahead);
+  ahead.apply(100, encodeRevokeLease(1n));
+  ahead.apply(101, grant);
+  installSnapshot(ahead, cluster.machine);
   await cluster.expectFullTtl();
 });
 

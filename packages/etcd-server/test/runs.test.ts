@@ -417,3 +417,28 @@ it.each(['trigger', 'pause', 'resume'] as const)(
     expect(starts).not.toEqual([]);
   },
 );
+
+it('only one claim of an occurrence succeeds, although a process acts on an old record', async () => {
+  await open().schedule('job', '1 * * * * *', note);
+  const link = { isCut: false, watchLagMs: 4000 };
+  await open(link).schedule('job', '1 * * * * *', note);
+  link.isCut = true;
+  await pass(1.5);
+  link.isCut = false;
+  await pass(3);
+  expect(starts).toEqual([1]);
+});
+
+it('only one claim of an occurrence runs, if the first was given back', async () => {
+  const link: Link = {};
+  const schedule = await open(link).schedule('job', '1 * * * * *', note);
+  link.onWritten = () => {
+    void schedule.close();
+    return false;
+  };
+  await pass(1.5);
+  expect(starts).toEqual([]);
+  await open().schedule('job', '1 * * * * *', note);
+  await pass(1);
+  expect(starts).toEqual([1]);
+});

@@ -152,6 +152,32 @@ test('every watch gets its events once and in order, and no header announces an 
   );
 });
 
+test.each(['a compaction', 'a full stream'])(
+  'every watch gets its events or ends, if %s interrupts a pass',
+  (cause) => {
+    const node = new Follower();
+    for (let count = 0; count < 200; count++) node.apply(encodePut({ key: 'a', value: 'x' }));
+    for (let count = 0; count < 50; count++) node.watch('a', '', 2);
+    node.catchUp();
+    expect(node.pass).toBeDefined();
+    if (cause === 'a compaction') node.apply(encodeCompact(node.machine.revision));
+    else node.isFull = true;
+    while (node.pass) node.catchUp();
+    node.finish();
+    for (const watch of node.watches) checkWatch(node, watch);
+  },
+);
+
+test('every watch gets its events before progress is announced, although the feed lags', () => {
+  const node = new Follower();
+  for (let count = 0; count < 200; count++) node.watch('a', '', 0);
+  node.apply(encodePut({ key: 'a', value: large }));
+  node.stream.requestProgress();
+  finishSteps(node.stream.notifyProgress());
+  node.finish();
+  for (const watch of node.watches) checkWatch(node, watch);
+});
+
 test('a large revision reaches many watches in limited steps', () => {
   const node = new Follower();
   for (const key of ['a', 'b']) node.apply(encodePut({ key, value: large }));
@@ -220,6 +246,7 @@ test('a revision with thousands of changes arrives whole, live and from the hist
   }
   node.apply(encodeDeleteRange({ key: 'a', rangeEnd: 'c' }));
   node.watch('a', 'c', node.machine.revision);
+  node.watch('a', 'c', node.machine.revision - 1);
   node.finish();
   for (const watch of node.watches) checkWatch(node, watch);
   expect(node.responses.filter(({ events }) => events?.length === 4200)).toHaveLength(2);

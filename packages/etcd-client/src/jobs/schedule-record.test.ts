@@ -1,0 +1,50 @@
+import { expect, it } from 'vitest';
+import {
+  created,
+  type Ending,
+  ended,
+  type Policy,
+  paused,
+  redefined,
+  removed,
+  resumed,
+  type ScheduleRecord,
+  started,
+} from './schedule-record.js';
+import { Timetable } from './timetable.js';
+
+const timetable = new Timetable({ expression: '* * * * *', timeZone: 'UTC' });
+const policy: Policy = {
+  timetable,
+  overlap: 'bufferAll',
+  catchupWindowMs: Infinity,
+  startingDeadlineMs: Infinity,
+  backoffLimit: 1,
+};
+const start = (record: ScheduleRecord, id: string) =>
+  started(record, policy, { id, process: 'one', startedAt: 90_000 });
+const end = (record: ScheduleRecord, outcome: Ending['outcome']) =>
+  ended(record, policy, 'first', { outcome, endedAt: 60_000 });
+const running = start(created(timetable, 0), 'first');
+
+it('an occurrence never becomes due again, even if the clock goes back', () => {
+  const other = new Timetable({ expression: '*/30 * * * * *', timeZone: 'UTC' });
+  expect(running).toMatchObject({ doneThrough: 60_000, nextAt: 120_000 });
+  expect(resumed(paused(running, 0), 0)).toMatchObject({ doneThrough: 60_000, nextAt: 120_000 });
+  expect(redefined(running, policy, other, 0)).toMatchObject({ doneThrough: 60_000, nextAt: 90_000 });
+  expect(removed(running).doneThrough).toBe(60_000);
+});
+
+it.each([
+  ['returned', [1]],
+  ['failed', [2]],
+  ['lost', [2]],
+  ['succeeded', []],
+] as const)('an attempt is queued at most once: %s leads to %j', (outcome, attempts) => {
+  const reportedTwice = end(end(running, outcome), outcome);
+  expect(reportedTwice).toEqual(end(running, outcome));
+  const next = start(reportedTwice, 'second');
+  expect(next.running.map(({ attempt }) => attempt)).toEqual(attempts);
+  expect(next.queued).toEqual([]);
+  expect(end(next, 'failed').queued).toEqual([]);
+});
