@@ -3,7 +3,7 @@ import type { SimulatedDrive } from '@synod/testing';
 import { describe, expect, it } from 'vitest';
 import type { WalStorage } from '../src/index.js';
 import { printed } from './durable-model.js';
-import { entryOf, newDrive, openOn, rejectionOf, storeSnapshot, writeOf } from './test-storage.js';
+import { entryOf, indexesOf, newDrive, openOn, rejectionOf, storeSnapshot, writeOf } from './test-storage.js';
 
 const settings = { segmentBytesMax: 4096, batchBytesMax: 1024, segmentsBeforeMove: 1 };
 
@@ -39,6 +39,17 @@ async function operationsOfWork(): Promise<number> {
   return disk.operations;
 }
 
+/** Opens what several power failures can leave of a disk. Rejects if one of the results counts as damaged. */
+function openAfterPowerFailures(disk: SimulatedDrive, count = 6): Promise<WalStorage[]> {
+  return Promise.all(
+    Array.from({ length: count }, (_, seed) => {
+      const crashed = disk.copyAsIs();
+      crashed.crash(new Random(seed));
+      return openOn(crashed, settings);
+    }),
+  );
+}
+
 describe('data that was read at a start', () => {
   it('survives a power failure, although the process that wrote it was killed before it could sync', async () => {
     const operations = await operationsOfWork();
@@ -69,5 +80,35 @@ describe('data that was read at a start', () => {
       disk.crash(new Random(nth));
       expect(await visibleState(await openOn(disk, settings)), `sync ${nth} failed`).toBe(visible);
     }
+  });
+
+  it.each(['dataSync', 'syncDirectory'] as const)(
+    'is made durable by %s before any change relies on it',
+    async (sync) => {
+      for (let nth = 1; ; nth++) {
+        const disk = newDrive();
+        disk.failFrom(sync, nth, 'EIO');
+        if ((await rejectionOf(work(disk))) === undefined) break;
+        disk.clearFailure();
+        disk.kill();
+        const interrupted = disk.copyAsIs();
+        interrupted.failFrom(sync, sync === 'dataSync' ? 1 : 2, 'EIO');
+        await rejectionOf(openOn(interrupted, settings));
+        const segments = disk.files().filter((file) => file.endsWith('.log'));
+        expect(interrupted.files()).toEqual(expect.arrayContaining(segments));
+        await openAfterPowerFailures(interrupted);
+        const storage = await openOn(disk, settings);
+        await storage.save(writeOf([entryOf(200)]));
+        for (const again of await openAfterPowerFailures(disk)) expect(indexesOf(again)).toContain(200);
+      }
+    },
+  );
+
+  it('no longer counts as closed cleanly, so that the next start syncs it', async () => {
+    const disk = newDrive();
+    await work(disk);
+    await openOn(disk, settings);
+    for (const { recovery } of await openAfterPowerFailures(disk, 40))
+      expect(recovery.closedCleanly).toBe(false);
   });
 });
