@@ -4,7 +4,7 @@ import { bytesOf, openTransfer, stored } from './snapshot-line.js';
 
 describe('a received snapshot whose commit fails because the disk is full', () => {
   it('is refused, so that its sender offers it again immediately', async () => {
-    const { offer, to, ended, events, tick } = await openTransfer(bytesOf(250));
+    const { offer, to, ended, durable, events, tick } = await openTransfer(bytesOf(250));
     const begin = to.storage.beginSnapshot.bind(to.storage);
     let failures = 1;
     to.storage.beginSnapshot = async (meta) => {
@@ -18,6 +18,7 @@ describe('a received snapshot whose commit fails because the disk is full', () =
     offer(10);
     await tick(3);
     expect(ended).toEqual([false]);
+    expect(durable).toEqual([]);
     expect(events).toContain('snapshotSendEnded the peer refused it');
     ended.length = 0;
     offer(10);

@@ -33,7 +33,13 @@ it(...needs('POSIX', 'each step of creating a cluster is durable before the next
       if (name !== 'sync') return 0;
       const inodeOf = (path: string) =>
         fs.statSync(`${data.directory}/${path}`, { throwIfNoEntry: false })?.ino;
-      const folders = ['.', '.restoring', '.restoring/unfinished', '.restoring/finished'];
+      const folders = [
+        '.',
+        '.restoring',
+        '.restoring/unfinished',
+        '.restoring/unfinished/n1',
+        '.restoring/finished',
+      ];
       const synced = folders.find((folder) => inodeOf(folder) === fs.fstatSync(descriptor).ino);
       const holder = folders.find((folder) => inodeOf(`${folder}/n1/machine`) !== undefined);
       if (synced && holder) data.syncs.push(`${synced} with n1 in ${holder}`);
@@ -45,6 +51,7 @@ it(...needs('POSIX', 'each step of creating a cluster is durable before the next
   const machine = Object.assign(new Counter(), { machineKind: 'counter' });
   await createCluster({ directory, ids: ['n1'] }, async () => ({ machine }));
   expect(syncs).toEqual([
+    '.restoring/unfinished/n1 with n1 in .restoring/unfinished',
     '.restoring/unfinished with n1 in .restoring/unfinished',
     '.restoring with n1 in .restoring/finished',
     '. with n1 in .',

@@ -63,6 +63,15 @@ describe('the committed log of stopped nodes', () => {
     expect(commandsOf(log)).toEqual(['a', 'b', 'c']);
   });
 
+  it('is not taken from a node that the leader leaves behind, such as one that is no member', () => {
+    const log = raftElection({
+      n0: raftDisk(1, 1, [a]),
+      n1: raftDisk(1, 1, [a, b]),
+      n2: raftDisk(1, 1, [a, b]),
+    });
+    expect(commandsOf(log)).toEqual(['a', 'b']);
+  });
+
   it('includes only entries that are known to be committed if there is no majority', () => {
     const log = raftElection({ n1: raftDisk(2, 2, [a, b, c]) });
     expect(log.confirmed).toBe(false);
@@ -89,6 +98,8 @@ describe('the committed log of stopped nodes', () => {
       // n2 has received the state from n1, but its own disk does not contain the snapshot.
       expect(log).toMatchObject({ id: 'n1', confirmed: true, snapshot });
       expect(commandsOf(log)).toEqual(['k', 'l']);
+      const reversed = { n2: disks.n2, n1: disks.n1 };
+      expect((kind === 'raft' ? raftElection(reversed) : paxosElection(reversed)).id).toBe('n1');
     },
   );
 

@@ -39,3 +39,15 @@ it.each([false, true])(
     }
   },
 );
+
+it('keeps the state of its moment, although the machine changes its pieces later', async () => {
+  const counter = new Counter();
+  const { node } = await openSolo({ counter });
+  onTestFinished(() => node.stop());
+  await node.propose(add(1));
+  const piece = Uint8Array.of(1);
+  Object.assign(counter, { snapshot: () => [piece] });
+  const { content } = await takeBackup(node);
+  piece.fill(2);
+  expect([...content]).toEqual([Uint8Array.of(1)]);
+});
