@@ -184,6 +184,19 @@ it('the name in a certificate counts only with commonNameAuth, and only if that 
   expect(() => check('deleted', true)).toThrow('permission denied');
 });
 
+it('a permission ends before its range end, and at once when it is revoked', async () => {
+  const { endpoint, callers } = await open('node');
+  const root = jsonClient({ endpoint }, callers.root);
+  const user = jsonClient({ endpoint }, callers.user);
+  const denied = { message: 'etcdserver: permission denied' };
+  const range = { key: btoa('k'), range_end: btoa('m') };
+  await root('auth/role/grant', { name: 'user', perm: range });
+  expect(await user('kv/range', range)).toHaveProperty('header');
+  expect(await user('kv/range', { key: range.range_end })).toMatchObject(denied);
+  await root('auth/role/revoke', { role: 'user', ...range });
+  expect(await user('kv/range', range)).toMatchObject(denied);
+});
+
 it('the log omits entries that are not applied, because one of them may enable authentication', async () => {
   const { node, observer } = await open('node');
   using applied = vi.spyOn(node, 'appliedIndex', 'get');
@@ -305,6 +318,22 @@ describe('when the users change during a request', () => {
       await root('auth/enable');
     });
     expect(await root('kv/put', { key })).toMatchObject(invalidToken);
+  });
+
+  it('a user who loses the role root cannot regain it by a change in flight', async () => {
+    const { endpoint, callers, backend } = await open('node');
+    const root = jsonClient({ endpoint }, callers.root);
+    const grant = { user: 'user', role: 'root' };
+    await root('auth/user/grant', grant);
+    // Changes run one at a time, so the grant passes its first check and then waits for the revocation.
+    let regained: Promise<unknown> | undefined;
+    before(backend, 'write', async () => {
+      const check = vi.spyOn(backend, 'beforeRead');
+      regained = jsonClient({ endpoint }, callers.user)('auth/user/grant', grant);
+      await expect.poll(() => check.mock.settledResults[0]?.type).toBe('fulfilled');
+    });
+    await root('auth/user/revoke', { name: 'user', role: 'root' });
+    expect(await regained).toMatchObject({ message: 'etcdserver: permission denied' });
   });
 
   it('each attempt of a write is checked and submitted without yielding', async () => {

@@ -219,6 +219,19 @@ describe('§5.2 leader election', () => {
 });
 
 describe('§5.4.1 election restriction', () => {
+  it.each([
+    { terms: [1, 1, 1, 1], granted: false },
+    { terms: [1, 2], granted: false },
+    { terms: [1, 2, 2], granted: true },
+    { terms: [3], granted: true },
+  ])('a voter with the terms 1, 2, 2 answers $granted to the log $terms', ({ terms, granted }) => {
+    const disks = { n1: diskWithTerms(terms, 3), n2: diskWithTerms([1, 2, 2], 3) };
+    const cluster = new TestCluster({ ids: ['n1', 'n2'], disks, preVote: false });
+    cluster.step('n1', { type: 'campaign' });
+    cluster.receive(cluster.network.splice(0));
+    expect(cluster.network).toMatchObject([{ type: 'vote', granted }]);
+  });
+
   it('a candidate gets no vote if its last term is lower, or equal and its log is shorter', () => {
     const disks = {
       n1: diskWithTerms([1, 1], 1),

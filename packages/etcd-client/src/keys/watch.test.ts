@@ -11,6 +11,8 @@ it('a watch yields whole revisions once across broken connections, and throws at
   const connections: object[][] = [
     [changes('a4', 'a5'), { fragment: true, ...changes('a6') }],
     [{ fragment: true, ...changes('a6') }, changes('a5', 'b6', 'a7', 'b6'), { header: { revision: 8 } }],
+    // The revision in the header of a cancellation does not announce progress.
+    [{ canceled: true }],
     [{ compactRevision: 9 }, changes('a9')],
   ];
   const starts: unknown[] = [];
@@ -36,5 +38,5 @@ it('a watch yields whole revisions once across broken connections, and throws at
   };
   await expect(read()).rejects.toMatchObject({ code: 'COMPACTED' });
   expect(seen).toEqual([['a5'], ['a6', 'b6'], ['a7']]);
-  expect(starts).toEqual([4, 5, 8]);
+  expect(starts).toEqual([4, 5, 8, 8]);
 });

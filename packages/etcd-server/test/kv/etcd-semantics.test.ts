@@ -352,6 +352,7 @@ describe('transactions', () => {
       [nest([], [put('a')]), put('a')],
       [nest([put('a')]), nest([remove('a')])],
       [nest([nest([put('a')])]), remove('a')],
+      [remove('a', 'd'), nest([remove('b', 'z')], [put('c')])],
       [nest([put('a'), put('a')])],
     ];
     for (const operations of duplicates) expect(isRefused(store, operations)).toBe('DUPLICATE_KEY');
