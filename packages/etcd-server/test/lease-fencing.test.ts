@@ -269,3 +269,11 @@ it('a handover is ignored if it arrives after another takeover', async () => {
   await arrive();
   await cluster.expectFullTtl();
 });
+
+it('a handover reports no elapsed time for a lease whose renewal waits', async () => {
+  const { cluster, first, second } = await leaseOfAge(3000);
+  await delayedRenewal(cluster, first, 'read');
+  first.expiry.reset();
+  await cluster.elect(second);
+  await cluster.expectFullTtl();
+});

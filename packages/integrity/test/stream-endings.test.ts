@@ -85,6 +85,15 @@ describe('a client whose server closes', () => {
     },
   );
 
+  it('fails without TLS if its lost last bytes only look like a TLS alert', async () => {
+    const link = await connected();
+    const alert = Buffer.from([21, 3, 3, 0, 2, 1, 0]);
+    link.carry = (datagram) => (Buffer.from(datagram).includes(alert) ? [] : [datagram]);
+    link.client.resume().end(alert);
+    link.server.end('answer', () => link.server.destroy());
+    expect(await after(1000, failureOf(link.client))).toEqual(['PEER_CLOSED unknown']);
+  });
+
   it('reads no end that the server has not sent, although its own upload has succeeded', async () => {
     const { client, server } = new Link();
     client.end('request');

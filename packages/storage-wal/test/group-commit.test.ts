@@ -114,6 +114,17 @@ describe('an invalid write', () => {
   });
 });
 
+it('a write that is only partly encoded stops the storage before it reaches the disk', async () => {
+  const disk = newDrive();
+  const storage = await openOn(disk);
+  const detached = entryOf(1);
+  structuredClone(detached.data, { transfer: [detached.data.buffer as ArrayBuffer] });
+  for (const entry of [detached, entryOf(1)])
+    expect(await rejectionOf(storage.save(writeOf([entry])))).toBeInstanceOf(StorageFailedError);
+  await storage.close();
+  expect(indexesOf(await openOn(disk))).toEqual([]);
+});
+
 describe('a disk that fails', () => {
   it.each([
     ['write', 'EIO'],
@@ -146,6 +157,15 @@ describe('a disk that fails', () => {
     await storage.close();
     const again = await openOn(disk);
     expect([again.recovery.closedCleanly, indexesOf(again)[0]]).toEqual([false, 1]);
+  });
+
+  it('does not spend the reserve to repeat a failed sync', async () => {
+    const disk = newDrive();
+    const storage = await openOn(disk, { reserveBytes: 8192 });
+    const syncs = disk.calls.get('dataSync') ?? 0;
+    disk.failFrom('dataSync', 1, 'EIO');
+    expect(await rejectionOf(storage.save(writeOf([entryOf(1)])))).toBeInstanceOf(StorageFailedError);
+    expect(disk.calls.get('dataSync')).toBe(syncs + 1);
   });
 
   it('makes saves fail when the incarnation register cannot be written', async () => {

@@ -2,7 +2,16 @@ import { Random } from '@synod/core';
 import type { SimulatedDrive } from '@synod/testing';
 import { describe, expect, it } from 'vitest';
 import type { WalEvent, WalSettings, WalStorage } from '../src/index.js';
-import { entryOf, indexesOf, newDrive, openOn, rejectionOf, storeSnapshot, writeOf } from './test-storage.js';
+import {
+  entryOf,
+  forgetLogEnd,
+  indexesOf,
+  newDrive,
+  openOn,
+  rejectionOf,
+  storeSnapshot,
+  writeOf,
+} from './test-storage.js';
 
 const small: WalSettings = { segmentBytesMax: 4096, batchBytesMax: 1024, segmentsBeforeMove: 2 };
 
@@ -176,6 +185,16 @@ describe('missing and damaged segments', () => {
       const error = await rejectionOf(openOn(damaged, small));
       expect(error, `${file} at ${position}`).toMatchObject({ code: 'STORAGE_CORRUPT', file });
     }
+  });
+
+  it('are detected if the last one has its temporary name and a wrong header', async () => {
+    const disk = await diskWithSegments();
+    const last = segmentsOf(disk).at(-1) ?? expect.unreachable();
+    const file = `${last}.tmp`;
+    disk.damage(last, disk.bytesOf('wal/00000001.log'));
+    forgetLogEnd(disk);
+    await disk.boot().rename(last, file);
+    expect(await rejectionOf(openOn(disk, small))).toMatchObject({ code: 'STORAGE_CORRUPT', file });
   });
 
   it('are detected if one is replaced by another', async () => {

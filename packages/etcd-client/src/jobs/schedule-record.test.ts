@@ -48,3 +48,18 @@ it.each([
   expect(next.queued).toEqual([]);
   expect(end(next, 'failed').queued).toEqual([]);
 });
+
+it('an occurrence that a new expression has queued does not become due again', () => {
+  const queued = redefined(running, policy, timetable, 120_000);
+  expect(queued.queued).toMatchObject([{ scheduledAt: 120_000 }]);
+  expect(resumed(paused(queued, 0), 0).nextAt).toBe(180_000);
+});
+
+it.each([
+  { scheduledAt: 0, attempt: 2 },
+  { scheduledAt: 60_000, attempt: 3 },
+])('a late outcome does not queue a started retry again while %j is queued', (other) => {
+  const retrying = start(end(running, 'lost'), 'second');
+  const record = { ...retrying, queued: [{ ...other, isManual: false, dueAt: 0 }] };
+  expect(end(record, 'failed')).toEqual(record);
+});

@@ -11,11 +11,14 @@ function network() {
   const nodes = new Map<string, PeerCalls>();
   /** Functions that deliver the payloads, in the order in which they were sent. */
   const sent: (() => void)[] = [];
+  const queue = { isFull: false };
   let starts = 0;
   const start = (local: string, cluster = 'aaaaaaaa') => {
     const transport: Partial<Transport> = {
       local,
+      connected: () => [...nodes.keys()],
       send: (to, payload) => {
+        if (queue.isFull) return false;
         const copy = payload.slice();
         return sent.push(() => nodes.get(to)?.receive(local, new ByteReader(copy))) > 0;
       },
@@ -33,7 +36,7 @@ function network() {
       await new Promise(setImmediate);
     }
   };
-  return { clock, nodes, start, deliver };
+  return { clock, nodes, queue, start, deliver };
 }
 
 const call = (from: PeerCalls, byte = 0) =>
@@ -126,4 +129,28 @@ it('takes an answer that is read just after a late timer', async () => {
   clock.advance(100);
   await deliver(1);
   expect(await answer).toEqual(Uint8Array.of(7));
+});
+
+it('reports an unknown outcome if a handler throws an ordinary error', async () => {
+  const { start, deliver } = network();
+  start('b').handleOwn('echo', () => Promise.reject(new Error('failed halfway')));
+  const failed = call(start('a'));
+  await deliver(0, 1);
+  expect(await failed).toMatchObject({ effect: 'unknown' });
+});
+
+it('sends delayed calls with their own bytes, and then no longer counts them as unsent', async () => {
+  const { clock, queue, start, deliver } = network();
+  const a = start('a');
+  const seen: number[] = [];
+  start('b').handle('echo', (request) => Uint8Array.of(seen.push(...request)));
+  void call(a, 1);
+  queue.isFull = true;
+  const delayed = [call(a, 2), call(a, 3)];
+  queue.isFull = false;
+  clock.advance(75);
+  await deliver(0, 1, 2);
+  expect(seen).toEqual([1, 2, 3]);
+  a.peerDown('b', 'reset');
+  expect(await Promise.all(delayed)).toMatchObject([{ effect: 'unknown' }, { effect: 'unknown' }]);
 });
