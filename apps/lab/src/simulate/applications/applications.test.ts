@@ -8,7 +8,9 @@ import { simulateApplication } from 'synod/testing';
 import { expect, it } from 'vitest';
 import { type EngineName, engineNames } from '../simulation.js';
 import { applicationSimulation, loadLibrary } from './application-simulation.js';
+import { useRegistry } from './recipe-tasks.js';
 import { storeApplication } from './store-application.js';
+import { Tasks } from './tasks.js';
 
 type Faults = ApplicationScript['faults'];
 
@@ -93,6 +95,30 @@ it('expects no progress while the nodes of a majority are closed, although their
     },
   });
   expect(finding).toBeUndefined();
+});
+
+it.each([
+  ['may leave the registry long before it ends', 0, undefined],
+  ['must not stay in the registry', 30_000, expect.stringContaining('discovers the right instances')],
+])('a process that shuts down %s', async (_, closeAfterMs, message) => {
+  const { embed, connect } = await loadLibrary(undefined);
+  const { finding } = await runApplications(scriptOf('store', [], { nodes: 1, clients: 1 }), {
+    engine: 'raft',
+    createApplication: (stage) => async (process) => {
+      const { deployment } = stage;
+      const { host } = process;
+      const store = host.isNode ? await embed(deployment.storeOptions(host)) : undefined;
+      const client = store?.client ?? connect(deployment.endpointsOf(host));
+      const tasks = new Tasks(stage, process);
+      useRegistry(tasks, client, { service: 'api', ttlMs: 2000 });
+      await tasks.closeAtShutdown(async () => {
+        await timers.setTimeout(closeAfterMs);
+        await (store ?? client).close();
+        await timers.setTimeout(30_000 - closeAfterMs);
+      });
+    },
+  });
+  expect(finding?.message).toEqual(message);
 });
 
 it('revokes the leases of a process that could not save its mark on a full disk', async () => {

@@ -146,9 +146,14 @@ export function keepSession(tasks: Tasks, client: Client, { ttlMs }: Habits): vo
 
 /**
  * Registers the process as an instance of a service, and discovers the other instances. The discovered list must
- * eventually contain every process that can reach a majority, and no process that has ended.
+ * eventually contain every process that can reach a majority, and no process that has ended. A process that is shutting
+ * down counts as ended, because `close` removes its registration first, however long the process still runs.
  */
-export function useRegistry(tasks: Tasks, client: Client, { service, ttlMs }: Habits): void {
+export function useRegistry(
+  tasks: Tasks,
+  client: Client,
+  { service, ttlMs }: Pick<Habits, 'service' | 'ttlMs'>,
+): void {
   const { deployment } = tasks.stage;
   const addressOf = ({ host, startedMs }: Process) =>
     `${host.id}:${1000 + (Math.round(startedMs / 10) % 60_000)}`;
@@ -159,7 +164,7 @@ export function useRegistry(tasks: Tasks, client: Client, { service, ttlMs }: Ha
   let listed: readonly string[] | undefined;
   tasks.repeat(300, async () => {
     if (registration === undefined) registration = (await tasks.call('register', register)).value;
-    const { processes } = deployment;
+    const processes = deployment.processes.filter(({ shutdown }) => !shutdown.signal.aborted);
     const served = processes.filter((each) => deployment.reachesMajority(each));
     const hasAll = served.every((each) => listed?.includes(addressOf(each)));
     if (hasAll && listed?.every((address) => processes.some((each) => addressOf(each) === address)))
