@@ -10,6 +10,7 @@ import {
   resumed,
   type ScheduleRecord,
   started,
+  triggered,
 } from './schedule-record.js';
 import { Timetable } from './timetable.js';
 
@@ -62,4 +63,23 @@ it.each([
   const retrying = start(end(running, 'lost'), 'second');
   const record = { ...retrying, queued: [{ ...other, isManual: false, dueAt: 0 }] };
   expect(end(record, 'failed')).toEqual(record);
+});
+
+it('an outcome does not cancel the retry of another lost run', () => {
+  const both = start(triggered(running, 70_000), 'second');
+  const record = ended(both, policy, 'second', { outcome: 'lost', endedAt: 90_000 });
+  expect(end(record, 'succeeded')).toMatchObject({ running: [], queued: [{ scheduledAt: 70_000 }] });
+});
+
+it('a retry that is given back keeps its number, and stays a manual run', () => {
+  const manual = start(triggered(created(timetable, 0), 60_000), 'first');
+  const retrying = start(end(manual, 'failed'), 'first');
+  expect(end(retrying, 'returned').queued).toMatchObject([{ attempt: 2, isManual: true }]);
+});
+
+it('a late outcome does not mistake the retry of a manual run with the same time for its own', () => {
+  const retrying = start(end(running, 'lost'), 'second');
+  const manual = start(triggered(retrying, 60_000), 'manual');
+  const record = ended(manual, policy, 'manual', { outcome: 'failed', endedAt: 90_000 });
+  expect(end(record, 'failed').queued).toEqual(record.queued);
 });
