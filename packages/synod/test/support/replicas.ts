@@ -13,8 +13,8 @@ export function replicas(machine: Machine<unknown, unknown>, listener?: MachineL
   const leader = new MachineState(machine);
   const state = new MachineState(machine, new ReplicatedMachine(listener));
   const view = new Evaluator({ ...leader, timerFailed: () => undefined }, 2 ** 47);
-  const submit = (request: Request) => {
-    const { entries, outcome } = view.evaluate(request, { nowMs: 1000, uptimeMs: 1000 });
+  const submit = (request: Request, atMs = 1000) => {
+    const { entries, outcome } = view.evaluate(request, { nowMs: atMs, uptimeMs: atMs });
     const log = entries.map((entry) => encodeEntry(entry).slice());
     for (const { committed } of [leader, state]) for (const entry of log) committed.apply(0, entry);
     expect(state.committed.digest()).toBe(leader.committed.digest());
