@@ -3,13 +3,13 @@ import { setImmediate } from 'node:timers/promises';
 import { isSynodError } from '@synod/core';
 import { deferred } from '@synod/core/toolkit';
 import { type InternalNode, parseSettings } from '@synod/node/internal';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { type KvResult, KvStateMachine } from '../src/kv/index.js';
 import { LeaseExpiry } from '../src/replication/lease-expiry.js';
 import { ReplicatedKv } from '../src/replication/replicated-kv.js';
 import { encodeGrantLease, encodeRevokeLease } from './kv/support/encoders.js';
 
-type Step = 'read' | 'write' | 'handover';
+type Step = 'read' | 'write' | 'handover' | 'pause';
 type Leader = ReturnType<Cluster['addNode']>;
 
 const grant = encodeGrantLease({ id: 1n, ttlSeconds: 10 });
@@ -27,6 +27,10 @@ class Cluster {
 
   addNode(id: string) {
     const draw = () => ++this.#draws;
+    const after = (_ms: number, task: () => void) => {
+      void this.#turnOf('pause').then(task);
+      return () => {};
+    };
     const node = {
       id,
       leader: id,
@@ -35,7 +39,7 @@ class Cluster {
       idleTickMs: 50,
       stayAwake() {},
       repeat,
-      platform: { clock: { now: () => this.#nowMs }, random: { uint32: draw, uint48: draw } },
+      platform: { clock: { now: () => this.#nowMs, after }, random: { uint32: draw, uint48: draw } },
       read: (query: () => unknown) => this.#turnOf('read').then(query),
       submit: (command: Uint8Array) => this.#turnOf('write').then(() => this.apply(command)),
       peers: {
@@ -160,6 +164,33 @@ it.each(['first', 'second'] as const)(
   },
 );
 
+it('a takeover starts again if its timers are discarded between two batches', async () => {
+  const { cluster, second } = await leaseOfAge(0);
+  for (let id = 2n; id <= 4000n; id++) cluster.apply(encodeGrantLease({ id, ttlSeconds: 10 }));
+  const resume = await cluster.delay('pause', () => cluster.elect(second));
+  expect(await second.renew()).toMatchObject(notConfirmed);
+  second.expiry.reset();
+  await resume();
+  await cluster.pass(100);
+  expect(await second.renew()).toBe(10_000);
+});
+
+it('a slow takeover is not started again by each tick', async () => {
+  const { cluster, second } = await leaseOfAge(0);
+  const submit = vi.spyOn(second.node, 'submit');
+  await cluster.delay('write', () => cluster.elect(second).then(() => cluster.pass(300)));
+  expect(submit).toHaveBeenCalledOnce();
+});
+
+it('a takeover is not repeated by a node that no longer leads', async () => {
+  const { cluster, first, second } = await leaseOfAge(0);
+  const applyLate = await cluster.delay('write', () => cluster.elect(first));
+  first.node.isLeader = false;
+  await cluster.elect(second);
+  await applyLate();
+  expect(await second.renew()).toBe(10_000);
+});
+
 it('a leader that is replaced during the read barrier confirms no renewal', async () => {
   const { cluster, first, second } = await leaseOfAge(0);
   const complete = await delayedRenewal(cluster, first, 'read');
@@ -180,6 +211,22 @@ it('a lease is not revoked while a timely renewal waits', async () => {
   await first.renew();
   const applyLate = await cluster.delay('write', () => cluster.pass(10_100));
   expect(await complete()).toBe(10_000);
+  await applyLate();
+  await cluster.expectFullTtl();
+});
+
+it('a timely renewal whose read barrier fails restarts the timer, so that the client can retry', async () => {
+  const { cluster, first } = await leaseOfAge(9000);
+  vi.spyOn(first.node, 'read').mockRejectedValueOnce(new Error('no majority'));
+  expect(await first.renew()).toBeInstanceOf(Error);
+  await cluster.expectFullTtl();
+});
+
+it('the timer of a revoked lease spares a new lease with the same id', async () => {
+  const { cluster } = await leaseOfAge(9900);
+  cluster.apply(encodeRevokeLease(1n));
+  const applyLate = await cluster.delay('write', () => cluster.pass(200));
+  cluster.apply(grant);
   await applyLate();
   await cluster.expectFullTtl();
 });

@@ -86,3 +86,33 @@ it('a release that arrives again does not delete the key of a later lock on the 
   await pass(0.1);
   await expect(writeUnder(lock)).resolves.toBeGreaterThan(lock.token);
 });
+
+it('a second call of release does not end a later lock on the same lease', async () => {
+  const client = open();
+  await client.withLock('job', () => {});
+  const earlier = await client.lock('job');
+  await earlier.release();
+  const lock = await client.lock('job');
+  await earlier.release();
+  await expect(writeUnder(lock)).resolves.toBeGreaterThan(lock.token);
+});
+
+it('a request that a proxy has repeated cannot create its key again after the release', async () => {
+  const channel = channelOf({});
+  let repeat: (() => void) | undefined = () => {};
+  const start: Channel['start'] = (request, receiver) => {
+    if (repeat === undefined && request.method.method === 'Txn') {
+      repeat = () => void channel.start(request, { onFrame: () => true, onEnd() {} });
+      repeat();
+    }
+    return channel.start(request, receiver);
+  };
+  const client = createClient([{ ...channel, start }], { onWarning() {} });
+  clients.push(client);
+  await client.withLock('job', () => {});
+  repeat = undefined;
+  const repeatAgain = await client.withLock('job', () => repeat);
+  repeatAgain?.();
+  await pass(0.1);
+  expect(await open().tryLock('job')).toBeDefined();
+});

@@ -442,3 +442,38 @@ it('only one claim of an occurrence runs, if the first was given back', async ()
   await pass(1);
   expect(starts).toEqual([1]);
 });
+
+it.each([0, 12])(
+  'a claim whose answer is lost runs once with a valid guard, after an outage of %i s',
+  async (seconds) => {
+    const link: Link = {};
+    const admin = open();
+    const held: boolean[] = [];
+    const work = async ({ isHeld, guard }: ScheduledRun) => {
+      const { succeeded } = await admin.txn({ when: [guard], write: [] });
+      held.push(isHeld && succeeded);
+    };
+    await open(link).schedule('job', '1 * * * * *', work, { ttlMs: 10_000 });
+    link.onWritten = () => {
+      void admin.keys('').put('other', 1);
+      link.isCut = true;
+      return true;
+    };
+    await pass(1.1 + seconds);
+    link.isCut = false;
+    await pass(5);
+    expect(held).toEqual([true]);
+  },
+);
+
+it('a process whose write conflicts does not take the author key of another for its own', async () => {
+  const client = open();
+  await client.schedule('job', '@yearly', note);
+  await Promise.all([
+    open().schedule('job', '@daily', note),
+    open().schedule('job', '@daily', note),
+    pass(2),
+  ]);
+  const author = await client.keys('synod/schedule-authors/', 'text').get('job');
+  expect(author?.modRevision).toBeGreaterThan(author?.createRevision ?? Infinity);
+});

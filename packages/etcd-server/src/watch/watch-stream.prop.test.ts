@@ -120,7 +120,11 @@ class Follower {
   }
 
   finish(): void {
-    for (this.drain(); this.isScheduled || this.pass || this.reporting; this.report()) this.catchUp();
+    if (this.isFull) this.drain();
+    while (this.isScheduled || this.pass || this.reporting) {
+      this.catchUp();
+      this.report();
+    }
   }
 }
 
@@ -174,6 +178,67 @@ test('every watch gets its events before progress is announced, although the fee
   node.apply(encodePut({ key: 'a', value: large }));
   node.stream.requestProgress();
   finishSteps(node.stream.notifyProgress());
+  node.finish();
+  for (const watch of node.watches) checkWatch(node, watch);
+});
+
+test('a watch of a future revision gets no earlier progress or event, also after a snapshot', () => {
+  const node = new Follower();
+  const put = encodePut({ key: 'a', value: 'x' });
+  node.watch('a', '', 4);
+  node.stream.requestProgress();
+  finishSteps(node.stream.notifyProgress());
+  node.restoreAfter(put);
+  node.finish();
+  node.apply(put);
+  node.apply(put);
+  for (const watch of node.watches) checkWatch(node, watch);
+});
+
+test('a watch of the current revision gets its event before any progress', () => {
+  const node = new Follower();
+  node.apply(encodePut({ key: 'a', value: 'x' }));
+  node.watch('a', '', 2);
+  node.stream.requestProgress();
+  finishSteps(node.stream.notifyProgress());
+  node.finish();
+  for (const watch of node.watches) checkWatch(node, watch);
+});
+
+test('a watch gets nothing after its cancellation, although an event was being prepared', () => {
+  const node = new Follower();
+  node.watch('a', '', 0);
+  node.apply(encodePut({ key: 'a', value: new Uint8Array(2 ** 21) }));
+  node.stream.cancel(1n);
+  node.finish();
+  expect(node.responses).toMatchObject([{ created: true }, { canceled: true }]);
+});
+
+test.each([127, 128, 200])('a watch of a prefix of %i bytes and a slash reads its history', (length) => {
+  const node = new Follower();
+  const prefix = 'a'.repeat(length);
+  node.apply(encodePut({ key: `${prefix}/key`, value: 'x' }));
+  node.watch(`${prefix}/`, `${prefix}0`, 2);
+  node.finish();
+  for (const watch of node.watches) checkWatch(node, watch);
+});
+
+test('a watch never gets the id of another', () => {
+  const node = new Follower();
+  node.watch('a', '', 0);
+  const request = node.watches[0] ?? expect.unreachable();
+  for (const watchId of [1n, 0n, 0n]) node.stream.create(intervalOf(request), { ...request, watchId });
+  expect(node.responses.map(({ watchId }) => watchId)).toEqual([1n, -1n, 0n, 2n]);
+});
+
+test('a stream that is full again after one response leaves the others in its queue', () => {
+  const node = new Follower();
+  node.isFull = true;
+  node.watch('a', '', 0);
+  for (let count = 0; count < 3; count++) node.apply(encodePut({ key: 'a', value: 'x' }));
+  vi.spyOn(node.queues, 'hold').mockImplementation(() => expect.unreachable('a response is queued twice'));
+  node.stream.drain();
+  expect(node.responses).toHaveLength(2);
   node.finish();
   for (const watch of node.watches) checkWatch(node, watch);
 });
@@ -276,6 +341,9 @@ function checkWatch({ events, responses }: Follower, watch: Wire<'WatchCreateReq
     }
     for (const { kv } of response.events ?? [])
       deepStrictEqual({ revision: kv?.modRevision, key: keyText(kv?.key ?? large) }, due.shift());
+    // A client that resumes after the header's revision must get no event twice, and none from before its start.
+    const reached = response.events?.at(-1)?.kv?.modRevision ?? watch.startRevision - 1;
+    if (created >= 0) expect(response.header?.revision).toBeGreaterThanOrEqual(reached);
     if (!response.fragment) expect(response.header?.revision).toBeLessThan(due[0]?.revision ?? Infinity);
   }
   expect(due).toEqual([]);

@@ -353,6 +353,9 @@ describe('transactions', () => {
       [nest([put('a')]), nest([remove('a')])],
       [nest([nest([put('a')])]), remove('a')],
       [remove('a', 'd'), nest([remove('b', 'z')], [put('c')])],
+      [nest([remove('a', 'z')], [put('d')]), remove('b', 'e'), remove('c')],
+      [remove('a', 'z'), remove('b'), put('c')],
+      [remove('a'), remove('b', fromKey), put('c')],
       [nest([put('a'), put('a')])],
     ];
     for (const operations of duplicates) expect(isRefused(store, operations)).toBe('DUPLICATE_KEY');
@@ -362,6 +365,7 @@ describe('transactions', () => {
       [remove('a', 'c'), remove('b', 'd'), remove('b')],
       [nest([put('a')], [put('a')])],
       [nest([put('a')], [remove('a')])],
+      [nest([remove('a', 'z'), remove('b', 'y')], [put('c')]), put('z')],
       [remove('c', 'a'), put('b')],
     ];
     for (const operations of allowed) expect(isRefused(store, operations)).toBeUndefined();

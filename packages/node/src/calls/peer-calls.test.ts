@@ -10,7 +10,7 @@ function network() {
   const clock = new ManualClock();
   const nodes = new Map<string, PeerCalls>();
   /** Functions that deliver the payloads, in the order in which they were sent. */
-  const sent: (() => void)[] = [];
+  const sent: ((from?: string) => void)[] = [];
   const queue = { isFull: false };
   let starts = 0;
   const start = (local: string, cluster = 'aaaaaaaa') => {
@@ -20,7 +20,7 @@ function network() {
       send: (to, payload) => {
         if (queue.isFull) return false;
         const copy = payload.slice();
-        return sent.push(() => nodes.get(to)?.receive(local, new ByteReader(copy))) > 0;
+        return sent.push((from = local) => nodes.get(to)?.receive(from, new ByteReader(copy))) > 0;
       },
     };
     const calls = new PeerCalls(
@@ -36,7 +36,7 @@ function network() {
       await new Promise(setImmediate);
     }
   };
-  return { clock, nodes, queue, start, deliver };
+  return { clock, nodes, queue, sent, start, deliver };
 }
 
 const call = (from: PeerCalls, byte = 0) =>
@@ -66,6 +66,16 @@ it('ignores an answer to a call from before a restart', async () => {
   const later = call(start('a'), 2);
   await deliver(1, 2, 3);
   expect(await later).toEqual(Uint8Array.of(2));
+});
+
+it('ignores an answer from a node that it has not called', async () => {
+  const { clock, sent, start, deliver } = network();
+  start('b').handle('echo', (request) => request.slice());
+  const open = call(start('a'));
+  await deliver(0);
+  sent[1]?.('c');
+  clock.advance(150);
+  expect(await open).toMatchObject({ code: 'NO_ANSWER' });
 });
 
 it('ends a call with an unknown outcome when its connection is lost', async () => {
