@@ -170,6 +170,36 @@ describe('damage to acknowledged data', () => {
   });
 });
 
+describe('the boundary of two segments', () => {
+  /** The first segment has batch 1 and its end record, and the second one has batch 3. */
+  async function diskWithSegments(): Promise<SimulatedDrive> {
+    const disk = newDrive();
+    const storage = await openOn(disk, { segmentBytesMax: 4096 });
+    for (const index of [1, 2]) await storage.save(writeOf([entryOf(index, 1, 3000)]));
+    await storage.close();
+    return disk;
+  }
+
+  it('is damaged if the second header skips a batch', async () => {
+    const disk = await diskWithSegments();
+    const file = 'wal/00000002.log';
+    disk.damage(file, encodeSegmentHeader({ incarnation, sequence: 2, firstBatch: 4 }));
+    forgetLogEnd(disk);
+    expect(await rejectionOf(openOn(disk))).toMatchObject({ code: 'STORAGE_CORRUPT', file });
+  });
+
+  it('is damaged if zeros or a batch follow the end record', async () => {
+    const batch = new ByteWriter();
+    beginBatch(batch);
+    sealBatch(batch, 3, segmentSalt(incarnation, 1));
+    for (const bytes of [new Uint8Array(50), batch.view()]) {
+      const disk = await diskWithSegments();
+      disk.damage(segment, Buffer.concat([disk.bytesOf(segment), bytes]));
+      expect(await rejectionOf(openOn(disk))).toMatchObject({ file: segment, found: 'more bytes' });
+    }
+  });
+});
+
 describe('after a clean close', () => {
   it('any flipped bit in any file with data is detected, including the last batch', async () => {
     const disk = newDrive();
@@ -218,6 +248,13 @@ describe('after a clean close', () => {
       if (lost === 'log-end') expect(error).toBeUndefined();
       else expect(error).toMatchObject({ code: 'STORAGE_CORRUPT' });
     }
+  });
+
+  it('a missing log is detected even without log-end', async () => {
+    const { disk } = await diskWithBatches(1, true);
+    disk.lose(segment);
+    forgetLogEnd(disk);
+    expect(await rejectionOf(openOn(disk))).toMatchObject({ code: 'STORAGE_CORRUPT' });
   });
 
   it('the storage counts as open before anything is appended', async () => {

@@ -25,6 +25,7 @@ import {
   openWalDirectory,
   readSalvageableWal,
   StorageLockedError,
+  useWalDirectory,
 } from '../src/index.js';
 import { readLogEnd } from '../src/log/log-end.js';
 import {
@@ -513,3 +514,8 @@ describe.each(['its thread', 'the pool'])(
     });
   },
 );
+
+it('a directory stays locked while a tool uses it', async () => {
+  const error = await useWalDirectory(directory, () => rejectionOf(openWalDirectory(directory)));
+  expect(error).toBeInstanceOf(StorageLockedError);
+});

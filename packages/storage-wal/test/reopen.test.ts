@@ -104,6 +104,16 @@ describe('data that was read at a start', () => {
     },
   );
 
+  it('does not count as closed cleanly if a sync had failed before the close', async () => {
+    const disk = newDrive();
+    const storage = await openOn(disk);
+    disk.failFrom('dataSync', 1, 'EIO');
+    await rejectionOf(storage.save(writeOf([entryOf(1)])));
+    disk.clearFailure();
+    await storage.close();
+    expect((await openOn(disk)).recovery.closedCleanly).toBe(false);
+  });
+
   it('no longer counts as closed cleanly, so that the next start syncs it', async () => {
     const disk = newDrive();
     await work(disk);
