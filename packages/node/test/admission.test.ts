@@ -1,6 +1,7 @@
 import { type HelloRefusal, StorageFullError } from '@synod/core';
 import { MemoryNodeStorage } from '@synod/core/memory';
 import { describe, expect, it } from 'vitest';
+import { seededEpochMark } from '../src/identity/epoch.js';
 import {
   type Introduction,
   readIdentityMessage,
@@ -101,6 +102,15 @@ describe('a node before its admission', () => {
     expect(storage.incarnations.admitted).toBe(false);
   });
 
+  it('counts an introduction only once the handshake with its sender is complete', async () => {
+    const { node, transport } = await openFirstTime();
+    transport.handler.onPeerUp('n2');
+    transport.handler.onPayload('n3', transport.sent.at(-1)?.payload ?? expect.unreachable());
+    expect(node.status().admission.acceptedBy).toEqual([]);
+    transport.handler.onPeerUp('n3');
+    expect(node.status().admission.acceptedBy).toEqual(['n3']);
+  });
+
   it('keeps its list of voters if a peer reports none', async () => {
     const solo = await openFirstTime();
     introduce(solo, 'n2', { voters: [], index: 9 });
@@ -144,6 +154,26 @@ describe('an admitted node', () => {
     await node.admitted;
     await tick();
     expect(engine.inputsOf('tick').length).toBe(1);
+  });
+
+  it('needs a new introduction on each connection', async () => {
+    const { engine, transport } = await openAdmitted();
+    transport.connect('n2');
+    transport.handler.onPayload('n2', note);
+    transport.handler.onPeerDown('n2', 'closed');
+    transport.handler.onPeerUp('n2');
+    transport.handler.onPayload('n2', note);
+    expect(engine.inputsOf('receive')).toHaveLength(1);
+  });
+
+  it('takes no messages while the mark of a data loss is being saved', async () => {
+    const { engine, transport, storage, tick } = await openAdmitted();
+    transport.connect('n2');
+    Object.assign(storage.incarnations, { mark: hang });
+    engine.emit({ events: [{ type: 'dataLossFound', reason: 'the log is too short' }] });
+    await tick(2);
+    transport.handler.onPayload('n2', note);
+    expect(engine.inputsOf('receive')).toEqual([]);
   });
 
   it('continues if one peer refuses it, and shows this in its status', async () => {
@@ -233,6 +263,21 @@ describe('the epoch of a node', () => {
       expect(node.epoch).toBe(epoch);
     },
   );
+
+  it('is not learned from a peer with other founders', async () => {
+    const solo = await openFirstTime({ founders });
+    introduce(solo, 'n2', { epoch: otherEpoch, founders: ['n2'] });
+    introduce(solo, 'n0', { epoch });
+    expect(solo.node.epoch).toBe(epoch);
+  });
+
+  it('begins with the digits of the state with which the node was seeded', async () => {
+    const storage = new MemoryNodeStorage(incarnation);
+    await storage.incarnations.mark?.(seededEpochMark, '1-01234567');
+    const { transport } = await openFirstTime({ founders, storage });
+    const refusal = await transport.handler.admit({ id: 'n2', incarnation: other, epoch: '1-fedcba98' });
+    expect(refusal?.code).toBe('WRONG_EPOCH');
+  });
 
   it('must match before a peer is recorded, and before its messages reach the engine', async () => {
     const solo = await openFirstTime({ founders });

@@ -2,10 +2,11 @@
 import type { NodeId } from '@synod/core';
 import { openWal } from '@synod/storage-wal/portable';
 import { SimulatedDrive } from '@synod/testing';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { add } from './counter.js';
 import { engineNames } from './engines.js';
 import { ids, Nodes, type Started, stop } from './nodes.js';
+import { openSolo } from './single-node.js';
 
 const segment = 'wal/00000001.log';
 
@@ -113,4 +114,14 @@ describe.each(engineNames)('with %s', (engine) => {
       expect(member(id).node.status().damage).toBeUndefined();
     }
   });
+});
+
+it('a new term is recorded with its first save, not with a later one', async () => {
+  const { node, engine, storage, tick } = await openSolo();
+  onTestFinished(() => node.stop());
+  await node.propose(add(1));
+  const save = vi.spyOn(storage, 'save');
+  engine.emit({ save: engine.write(), events: [{ type: 'termChanged', from: 0, to: 1, reason: 'a vote' }] });
+  await tick(2);
+  expect(save.mock.lastCall?.[0].repairRecord).toBeDefined();
 });

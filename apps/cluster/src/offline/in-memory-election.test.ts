@@ -103,6 +103,24 @@ describe('the committed log of stopped nodes', () => {
     },
   );
 
+  it('is not confirmed by disks that may not vote', () => {
+    const engines = ['n1', 'n2'].map((id) =>
+      createRaftEngine({ id, membership, recovered: raftDisk(1, 1, [a]), seed: id }),
+    );
+    expect(findCommittedLog(engines, false).confirmed).toBe(false);
+  });
+
+  it('is taken from the disk that has the snapshot, also without a majority', () => {
+    const five = createMembership(['n1', 'n2', 'n3', 'n4', 'n5']);
+    const at = { index: 10, term: ballot(1, 1) };
+    const recovered = { discarded: at, snapshot: { ...at, membership: five }, entries: [] };
+    const log = findCommittedLog([
+      createMultiPaxosEngine({ id: 'n1', membership: five, seed: 'n1' }),
+      createMultiPaxosEngine({ id: 'n2', membership: five, seed: 'n2', recovered }),
+    ]);
+    expect(log).toMatchObject({ id: 'n2', confirmed: false });
+  });
+
   it('on Paxos has the vote with the highest ballot in each slot', () => {
     const disk = (promised: number, decided: number, entries: readonly Entry[]): RecoveredState => ({
       discarded: logStart,
