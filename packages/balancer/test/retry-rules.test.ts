@@ -50,6 +50,13 @@ describe('no retry follows', () => {
     }
   });
 
+  it.each([null, 'text'])('503 for a POST that is given as a Request with the body %s', async (body) => {
+    const fetch = vi.fn(async () => new Response(null, { status: 503 }));
+    const request = new Request('http://service/', { method: 'POST', body });
+    await balancedFetch(['http://10.0.0.1', 'http://10.0.0.2'], { fetch })(request);
+    expect(fetch).toHaveBeenCalledTimes(1);
+  });
+
   it.each([{ retriesMax: 0 }, { budget: noBudget() }])(
     'with %j, and the response stays readable',
     async (options) => {

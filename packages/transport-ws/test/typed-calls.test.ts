@@ -166,6 +166,14 @@ describe('a schema', () => {
     expect(seen).toEqual([new Date('2030-01-02')]);
   });
 
+  it('does not turn an error of its handler into a refusal', async () => {
+    const { a, b } = await startPair();
+    const methods = { parse: withSchema(z.string(), (text) => BigInt(text)) };
+    typedCalls(b.transport, methods);
+    const call = typedCalls(a.transport, methods);
+    await expect(call('b', 'parse', 'x')).rejects.toMatchObject({ effect: 'unknown' });
+  });
+
   it('may be asynchronous, and refuses the input if it throws', async () => {
     const { a, b } = await startPair();
     const schema: Schema<number, string> = {

@@ -101,6 +101,15 @@ describe('two handshakes', () => {
   });
 });
 
+it('a peer cannot take back its refusal', () => {
+  const [hello = expect.unreachable()] = new Handshake(dialer).open();
+  const b = new Handshake(listener);
+  b.receive(hello);
+  b.decide(undefined);
+  b.receive(sealRefusal({ code: 'INCARNATION_LOST', reason: 'wiped' }));
+  expect(b.receive(sealWelcome()).type).toBe('wait');
+});
+
 describe('two handshakes with tokens', () => {
   const token = fc.constantFrom('a token of enough bytes', 'another, just as long', undefined);
   const withToken = (terms: HandshakeTerms, text: string | undefined): HandshakeTerms =>
