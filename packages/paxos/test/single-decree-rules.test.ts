@@ -1,5 +1,5 @@
 /** The safety rules of single-decree Paxos (Paxos Made Simple §2), one message at a time. */
-import type { NodeId, Term } from '@synod/core';
+import { createMembership, type NodeId, type Term } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { ballotOf } from '../src/ballot.js';
 import { type SingleDecreeInput, type SingleDecreeMessage, SingleDecreePaxos } from '../src/index.js';
@@ -75,6 +75,36 @@ describe('a single-decree acceptor', () => {
     ]);
   });
 
+  it('reports its latest vote', () => {
+    const n1 = new LoneVoter();
+    for (const ballot of [low, high]) n1.receive({ ...toN1, type: 'accept', ballot, value });
+    expect(n1.receive({ ...toN1, type: 'prepare', ballot: highest })).toMatchObject([
+      { vote: { ballot: high } },
+    ]);
+  });
+
+  it.each<SingleDecreeMessage>([
+    { ...toN1, type: 'prepare', ballot: ballotOf(1, 3) },
+    { ...toN1, type: 'accept', ballot: ballotOf(1, 3), value },
+  ])('ignores $type in a ballot that does not belong to the sender', (message) => {
+    expect(new LoneVoter().receive(message)).toEqual([]);
+  });
+
+  it('takes no decision from a node that is not a member', () => {
+    const n1 = new LoneVoter();
+    n1.receive({ from: 'n9', to: 'n1', type: 'decided', value });
+    expect(n1.node.status().decided).toBeUndefined();
+  });
+
+  it('answers no repeated or outdated request while its promise is being saved', () => {
+    const node = new SingleDecreePaxos(options);
+    for (const ballot of [high, high, low]) {
+      node.step({ type: 'receive', message: { ...toN1, type: 'prepare', ballot } });
+      expect(node.takeEffects()?.send ?? []).toEqual([]);
+    }
+    expect(() => node.step({ type: 'saved', sequence: 2 })).toThrow('save 2 must be pending');
+  });
+
   it('answers each request only after the save that contains it', () => {
     const node = new SingleDecreePaxos(options);
     node.step({ type: 'receive', message: { ...toN1, type: 'prepare', ballot: low } });
@@ -121,6 +151,48 @@ describe('a single-decree proposer', () => {
     expect(report('n2', first)).toEqual([]);
     expect(report('n3', second)[0]).toMatchObject({ type: 'accept', value: Uint8Array.of(1) });
     expect(report('n4', highest)).toEqual([]);
+  });
+
+  it('shares no ballot with another member', () => {
+    const node = new SingleDecreePaxos({ ...options, id: 'n2' });
+    node.step({ type: 'propose', value });
+    expect(node.status().ballot).not.toBe(new LoneVoter().begin());
+  });
+
+  it('adopts the value of its own vote, and repeats its request with that value', () => {
+    const n1 = new LoneVoter();
+    n1.node = new SingleDecreePaxos({ ...options, resendTicks: 1 });
+    const voted = Uint8Array.of(1);
+    n1.receive({ ...toN1, type: 'accept', ballot: low, value: voted });
+    n1.receivePromises(n1.begin(), 'n3', 'n4');
+    expect(n1.step({ type: 'tick' })[0]).toMatchObject({ type: 'accept', value: voted });
+  });
+
+  it('needs the configured quorum of each phase', () => {
+    const n1 = new LoneVoter();
+    n1.node = new SingleDecreePaxos({ ...options, quorums: { type: 'sizes', phase1: 2, phase2: 4 } });
+    const ballot = n1.begin();
+    n1.receivePromises(ballot, 'n2');
+    n1.receiveVotes(ballot, 'n2', 'n3');
+    expect(n1.node.status()).toMatchObject({ phase: 'accept', decided: undefined });
+  });
+
+  it('counts no promise of a member without a vote', () => {
+    const n1 = new LoneVoter();
+    const members = [
+      ...createMembership(['n1', 'n2']).members,
+      { id: 'n3', ordinal: 3, role: 'learner' } as const,
+    ];
+    n1.node = new SingleDecreePaxos({ id: 'n1', membership: { members, outgoingVoters: [] } });
+    n1.receivePromises(n1.begin(), 'n3');
+    expect(n1.node.status().phase).toBe('prepare');
+  });
+
+  it('counts no promise that reports a vote in a higher ballot', () => {
+    const n1 = new LoneVoter();
+    const ballot = n1.begin();
+    n1.receivePromises(ballot, 'n3');
+    expect(n1.receive({ ...toN1, type: 'promise', ballot, vote: { ballot: high, value } })).toEqual([]);
   });
 
   it('counts no promise or vote of its earlier ballot', () => {
