@@ -147,6 +147,14 @@ export const readCases: EngineCases = {
     assert(!answersAlone(cluster, 'lease'), 'a lease expires in a pause, and late answers do not renew it');
   },
 
+  'renews no lease with the answers of a minority': (engine) => {
+    const cluster = clusterWithLeader(engine, { lease }, { ids: ['n1', 'n2', 'n3', 'n4', 'n5'] });
+    cluster.partition(['n1', 'n2']);
+    cluster.step('n1', { type: 'tick', missed: 1000 });
+    cluster.tick(2);
+    assert(!answersAlone(cluster, 'lease'), 'a lease expires if only a minority answers');
+  },
+
   'has no lease after it has asked another node to take over': (engine) => {
     const cluster = clusterWithLeader(engine, { lease });
     cluster.isolate('n2');
