@@ -10,3 +10,11 @@ it('a redeemed cookie stays used when the keys rotate', () => {
     expect(cookies.redeem('client', 1, id)).toBe(false);
   }
 });
+
+it('a cookie of the previous key is redeemed only once', () => {
+  const cookies = new Cookies();
+  const id = cookies.issue('client', 1);
+  cookies.rotate();
+  expect(cookies.redeem('client', 1, id)).toBe(true);
+  expect(cookies.redeem('client', 1, id)).toBe(false);
+});
