@@ -111,6 +111,13 @@ describe('a node before its admission', () => {
     expect(node.status().admission.acceptedBy).toEqual(['n3']);
   });
 
+  it('learns the voters that a peer reports before it counts that peer', async () => {
+    const solo = await openFirstTime({ founders: ['n1', 'n2'] });
+    introduce(solo, 'n2', { voters: [...voters, 'n4'], index: 9 });
+    await settled();
+    expect(solo.node.status().admission).toMatchObject({ admitted: false, acceptancesNeeded: 3 });
+  });
+
   it('keeps its list of voters if a peer reports none', async () => {
     const solo = await openFirstTime();
     introduce(solo, 'n2', { voters: [], index: 9 });

@@ -76,3 +76,12 @@ it.each(['join', 'peers'] as const)(
     expect(nodes.node('c').status().admission.acceptancesNeeded).toBe(2);
   },
 );
+
+it('with peers, a founder needs the acceptances of the other founders', async () => {
+  const nodes = new AddressedNodes('raft');
+  const founders = ['a', 'b', 'c'];
+  nodes.connects = false;
+  for (const id of founders) nodes.launch(id, 'peers', founders);
+  await nodes.pass(500);
+  expect(nodes.node('c').status().admission).toMatchObject({ admitted: false, acceptancesNeeded: 2 });
+});

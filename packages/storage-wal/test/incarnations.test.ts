@@ -64,11 +64,11 @@ describe('the incarnation register', () => {
     }
   });
 
-  it('is not created again for a log that has more than an empty first segment', async () => {
+  it.each([[[1, 2]], [[2]]])('is not created again for a log with the segments %j', async (sequences) => {
     const disk = newDrive();
     const fileSystem = disk.boot();
     await fileSystem.makeDirectory('wal');
-    for (const sequence of [1, 2]) {
+    for (const sequence of sequences) {
       await prepareSegment(fileSystem, { incarnation, sequence, firstBatch: 1 });
       await publishSegment(fileSystem, sequence);
     }
