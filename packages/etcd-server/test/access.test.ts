@@ -285,6 +285,7 @@ describe('when the users change during a request', () => {
 
   it.each([
     ['kv/range', { key, range_end: btoa('b') }],
+    ['election/leader', { name: key }],
     ['auth/user/list', {}],
   ])('%s is checked again when it reads', async (path, body) => {
     const { backend, call, enable } = await unsecured();
