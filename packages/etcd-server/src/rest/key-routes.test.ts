@@ -1,10 +1,13 @@
+import type { Steps } from '@synod/core';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { memoryPlatform } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
-import { expect, it, onTestFinished } from 'vitest';
+import { nextStep } from '@synod/node/internal/tasks';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ClientPort } from '../host/client-port.js';
 import { StoreHost } from '../host/store-host.js';
 import { StoreObserver } from '../host/store-observer.js';
+import { encodeTransaction } from '../kv/index.js';
 
 const founders = ['n1', 'n2'];
 
@@ -37,4 +40,35 @@ it('a read needs a majority, unless it asks for a stale value', async () => {
   };
   await Promise.all(['kv/a?', 'kv?prefix=a', 'history?key=a', 'changes?prefix=a', 'leases?'].map(check));
   network.heal();
+});
+
+it('the keys of leases are not listed while a command is partly applied', async () => {
+  const network = new MemoryNetwork({ cluster: 'test', defer: setImmediate });
+  const [host] = await Promise.all(founders.map((id) => openHost(id, network)));
+  const { backend } = host?.store?.server ?? expect.unreachable();
+  const { kv, machine } = backend;
+  await kv.control(() => ({ type: 'grantLease', lease: { id: 1n, ttlSeconds: 600 } }));
+  const query = vi.spyOn(backend, 'query');
+  const success = Array.from(
+    { length: 2000 },
+    (_, at) => ({ type: 'put', key: `k${at}`, value: '', lease: 1n }) as const,
+  );
+  const apply = machine.applyInSteps.bind(machine);
+  // The command pauses after it has attached its first keys, until a query has run.
+  function* paused<Result>(steps: Steps<Result>): Steps<Result> {
+    for (let step = nextStep(steps); ; step = nextStep(steps)) {
+      if (step.done === true) return step.value;
+      while (machine.leaseKeys(1n, 1).length > 0 && query.mock.settledResults[0]?.type !== 'fulfilled') yield;
+    }
+  }
+  vi.spyOn(machine, 'applyInSteps').mockImplementation((...given) => {
+    const steps = apply(...given);
+    return steps && paused(steps);
+  });
+  const written = kv.write(() => encodeTransaction({ success }));
+  await expect.poll(() => machine.leaseKeys(1n, 1)).toHaveLength(1);
+  expect(machine.revision).toBe(1);
+  const response = await fetch(`${host?.port?.urls[0]}/v1/leases?consistency=stale`);
+  await written;
+  expect(await response.json()).toMatchObject({ revision: 2, leases: [{ moreKeys: true }] });
 });
