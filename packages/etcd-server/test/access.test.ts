@@ -1,4 +1,5 @@
 /** Who may call what: every call of etcd's API and every route of the client port, against every kind of caller. */
+
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { encodeFrame, methods, openChannels } from '@synod/etcd-client/internal/wire';
 import { memoryPlatform } from '@synod/node';
@@ -10,6 +11,7 @@ import { ClientPort } from '../src/host/client-port.js';
 import { StoreHost } from '../src/host/store-host.js';
 import { StoreObserver } from '../src/host/store-observer.js';
 import { probeRoutes } from '../src/services/probes.js';
+import { joined, restoreFrom } from './kv/support/machine.js';
 import { acceptedCallers, callTable } from './support/call-table.js';
 import { jsonClient, started } from './support/clients.js';
 
@@ -197,6 +199,40 @@ it('a permission ends before its range end, and at once when it is revoked', asy
   expect(await user('kv/range', range)).toMatchObject(denied);
 });
 
+it('a user who is unknown or was created without a password cannot log in', async () => {
+  const { endpoint, callers } = await open('node');
+  const root = jsonClient({ endpoint }, callers.root);
+  await root('auth/user/add', { name: 'service', options: { no_password: true } });
+  await root('auth/user/changepw', { name: 'service', password: 'secret' });
+  for (const name of ['unknown', 'service']) {
+    const { message } = await root('auth/authenticate', { name, password: 'secret' });
+    expect(String(message)).toContain('authentication failed');
+  }
+});
+
+it('a transaction needs the rights to each of its leases, and a lock those to all keys of its name', async () => {
+  const { endpoint, callers } = await open('node');
+  const root = jsonClient({ endpoint }, callers.root);
+  const user = jsonClient({ endpoint }, callers.user);
+  const denied = { message: 'etcdserver: permission denied' };
+  for (const ID of [1, 2]) {
+    await root('lease/grant', { ID, TTL: 600 });
+    await root('auth/role/grant', { name: 'user', perm: { permType: 'READWRITE', key: btoa(`k/${ID}`) } });
+  }
+  await root('kv/put', { key: btoa('foreign'), lease: 2 });
+  const success = [1, 2].map((lease) => ({ request_put: { key: btoa(`k/${lease}`), lease } }));
+  expect(await user('kv/txn', { success })).toMatchObject(denied);
+  expect(await user('lock/lock', { name: btoa('k'), lease: 1 })).toMatchObject(denied);
+});
+
+it('a diagnosis needs the role root on a node without a leader too', async () => {
+  const { endpoint, callers, node } = await open('node');
+  using leader = vi.spyOn(node, 'leader', 'get');
+  leader.mockReturnValue(undefined);
+  const response = await fetch(`${endpoint}/v1/explain`, { headers: callers.user });
+  expect(await response.text()).toContain('UNAUTHORIZED');
+});
+
 it('the log omits entries that are not applied, because one of them may enable authentication', async () => {
   const { node, observer } = await open('node');
   using applied = vi.spyOn(node, 'appliedIndex', 'get');
@@ -242,11 +278,15 @@ describe('when the users change during a request', () => {
   it.each([
     ['kv/range', { key }],
     ['kv/txn', { success: [{ request_range: { key } }] }],
+    ['kv/txn', { compare: [{ key }] }],
+    ['kv/txn', { success: [{ request_range: { key, serializable: true } }, { request_range: { key } }] }],
     ['lease/timetolive', {}],
     ['lease/leases', {}],
     ['election/leader', { name: key }],
     ['auth/user/list', {}],
     ['maintenance/alarm', {}],
+    ['election/observe', { name: key }],
+    ['maintenance/downgrade', {}],
     ['cluster/member/list', { linearizable: true }],
     ['cluster/member/add', {}],
     ['cluster/member/remove', {}],
@@ -291,6 +331,81 @@ describe('when the users change during a request', () => {
     const { backend, call, enable } = await unsecured();
     before(backend.pacer, 'run', enable);
     expect(await call(path, body)).toMatchObject(invalidToken);
+  });
+
+  it('a read of one key is checked again when it reads', async () => {
+    const { endpoint, callers, backend } = await open('node');
+    const root = jsonClient({ endpoint }, callers.root);
+    vi.spyOn(backend.access, 'authorize').mockImplementationOnce(async (...given) => {
+      await backend.access.authorize(...given);
+      await root('auth/user/changepw', newPassword);
+    });
+    expect(await root('kv/range', { key })).toMatchObject(invalidToken);
+  });
+
+  it.each([
+    ['maintenance/alarm', { action: 'ACTIVATE', alarm: 'NOSPACE' }],
+    ['maintenance/downgrade', { action: 'CANCEL' }],
+  ])('%s is checked again when it writes', async (path, body) => {
+    const { endpoint, callers, backend } = await open('node');
+    const root = jsonClient({ endpoint }, callers.root);
+    await root('auth/user/grant', { user: 'user', role: 'root' });
+    before(backend, 'write', () => root('auth/user/revoke', { name: 'user', role: 'root' }));
+    const { message } = await jsonClient({ endpoint }, callers.user)(path, body);
+    expect(message).toBe('etcdserver: permission denied');
+  });
+
+  it('a deleted role stops the writes of each holder, and does not return with its name', async () => {
+    const { endpoint, callers, node } = await open('node');
+    const root = jsonClient({ endpoint }, callers.root);
+    const grant = () => root('auth/role/grant', { name: 'user', perm: { permType: 'WRITE', key } });
+    await grant();
+    await root('auth/user/grant', { user: 'root', role: 'user' });
+    before(node, 'submit', () => root('auth/role/delete', { role: 'user' }));
+    const put = () => jsonClient({ endpoint }, callers.user)('kv/put', { key });
+    expect(await put()).toMatchObject({ message: 'etcdserver: permission denied' });
+    await root('auth/role/add', { name: 'user' });
+    await grant();
+    expect(await put()).toMatchObject({ message: 'etcdserver: permission denied' });
+  });
+
+  it.each(['command', 'snapshot'])(
+    'a stream of events ends when a %s enables authentication',
+    async (cause) => {
+      const { endpoint, callers, backend, observer } = await open('node');
+      const secured = joined(backend.machine.snapshot());
+      await jsonClient({ endpoint }, callers.root)('auth/disable');
+      const { body } = await fetch(`${endpoint}/v1/events`, { headers: callers.token });
+      // The check waits for a barrier before it refuses. The events of that time must not be sent.
+      const publishLate = () =>
+        before(backend.kv, 'barrier', async () => {
+          const event = { type: 'stateRepaired' } as const;
+          observer.events.publish({ node: 'too late', timeMs: 0, event });
+          await jsonClient({ endpoint }, callers.token)('kv/range', { key });
+        });
+      backend.machine.subscribe({ onMetadata: publishLate, onRestore: publishLate });
+      if (cause === 'snapshot') {
+        // After a restore, a leader sets a fence, which would cause a check too.
+        vi.spyOn(backend.kv.node, 'submit').mockReturnValue(new Promise(() => {}));
+        restoreFrom(backend.machine, secured);
+      }
+      let received = '';
+      const receive = async () => {
+        for await (const chunk of body ?? []) received += Buffer.from(chunk);
+      };
+      const ended = expect(receive()).rejects.toThrow('terminated');
+      if (cause === 'command') await jsonClient({ endpoint }, callers.token)('auth/enable');
+      await ended;
+      expect(received).not.toContain('too late');
+    },
+  );
+
+  it('a slow login stores no key after `auth disable`', async () => {
+    const { endpoint, callers, backend } = await open('node');
+    const root = jsonClient({ endpoint }, callers.root);
+    before(backend.access.passwords, 'check', () => root('auth/disable'));
+    await root('auth/authenticate', { name: 'root', password: 'root' });
+    expect(backend.access.accounts.tokenKeys).toEqual([]);
   });
 
   it('the hash is checked again before it is sent', async () => {

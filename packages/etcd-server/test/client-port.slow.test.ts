@@ -5,10 +5,15 @@ import { writeFile } from 'node:fs/promises';
 import * as net from 'node:net';
 import { join } from 'node:path';
 import * as tls from 'node:tls';
+import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { encodeFrame, methods, openChannels } from '@synod/etcd-client/internal/wire';
+import { memoryPlatform } from '@synod/node';
+import { CertificatesInUse, parseSettings } from '@synod/node/internal';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { ClientPort } from '../src/host/client-port.js';
+import { StoreHost } from '../src/host/store-host.js';
 import { connect, embed, startEtcd, type TlsOptions } from '../src/index.js';
 import { jsonClient } from './support/clients.js';
 
@@ -58,6 +63,38 @@ it('the port and the client each refuse a certificate of another authority, and 
   expect(await errorWith(issueCertificate(theirs, names))).toBeDefined();
   expect(await errorWith({ ca: theirs.cert })).toMatch(/certificate/);
   expect(await errorWith({ servername: 'n2' })).toMatch(/n2/);
+});
+
+it('the separate addresses for gRPC, HTTP and metrics all use the renewed certificates', async () => {
+  const issue = (name: string) => {
+    const authority = createAuthority({ name, days: 365 });
+    return { ...issueCertificate(authority, { dnsNames: ['n1'], days: 365 }), ca: authority.cert };
+  };
+  const first = await reservePorts(3);
+  const at = (offset: number) => ({ host: '127.0.0.1', port: first + offset });
+  const settings = parseSettings({}, 'store');
+  const security = { tls: issue('old') };
+  const port = new ClientPort('n1', settings, {
+    addresses: [at(0)],
+    http: [at(1)],
+    metrics: [at(2)],
+    security,
+  });
+  const host = new StoreHost({ id: 'n1', settings, port });
+  onTestFinished(() => host.close());
+  await port.listen();
+  const renewed = issue('new');
+  const certificates = new CertificatesInUse(() => {});
+  onTestFinished(() => certificates.close());
+  vi.spyOn(certificates, 'follow').mockImplementation((_use, _tls, renew) => renew?.(renewed));
+  const platform = memoryPlatform('n1', new MemoryNetwork(), new MemoryNodeStorage('0'.repeat(32)));
+  await host.open({ platform: { ...platform, certificates } });
+  for (const offset of [0, 1, 2]) {
+    const socket = tls.connect({ ...renewed, ...at(offset), servername: 'n1' });
+    await once(socket, 'secureConnect');
+    expect(socket.authorized).toBe(true);
+    socket.destroy();
+  }
 });
 
 it('embed reloads the certificates for clients and peers from their files, and warns before they expire', async () => {

@@ -1,4 +1,6 @@
 /** What happens to the calls of a follower when its state is found to differ from that of the other nodes. */
+
+import type { ServerResponse } from 'node:http';
 import { setImmediate } from 'node:timers/promises';
 import { ManualClock, MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { deferred, invariant } from '@synod/core/toolkit';
@@ -9,7 +11,9 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { etcdError } from '../src/errors.js';
 import type { OpenStore } from '../src/etcd-server.js';
 import { StoreHost } from '../src/host/store-host.js';
+import type { HttpRequest } from '../src/http/http-request.js';
 import { encodeControl } from '../src/kv/index.js';
+import { keyRoutes } from '../src/rest/key-routes.js';
 import { encodePut } from './kv/support/encoders.js';
 
 const founders = ['n1', 'n2', 'n3'];
@@ -92,6 +96,16 @@ it('a stale read is refused during a long command too', async () => {
   await untilDiverged();
   vi.spyOn(wrong.machine, 'isApplying', 'get').mockReturnValue(true);
   await expect(wrong.server.backend.kv.readable()).rejects.toBe(wrong.node.divergence);
+});
+
+it('a stale read of the REST API is refused', async () => {
+  const { wrong, untilDiverged } = await startCluster();
+  await untilDiverged();
+  const routes = keyRoutes(() => ({ store: wrong.server.backend, node: wrong.node.id }), 'client');
+  const get = routes.find(({ method, path }) => method === 'GET' && path === '/v1/kv/*');
+  const query = new URLSearchParams('consistency=stale');
+  const request = { rest: 'a', query, header: (_) => undefined, waitedMs: 0 } as HttpRequest;
+  await expect(get?.handler(request, {} as ServerResponse)).rejects.toBe(wrong.node.divergence);
 });
 
 it('an idle watch is ended', async () => {

@@ -9,7 +9,10 @@ import { injectDiskFault } from '@synod/testing/disk-faults';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openSharedStore } from '../src/host/embedded-store.js';
+import { ProcessLeases } from '../src/host/process-leases.js';
+import { SharedLeases } from '../src/host/shared-leases.js';
 import { connect, type EmbedOptions, embed, type Lock } from '../src/index.js';
+import { storeOf } from '../src/start-etcd.js';
 import { jsonClient, started } from './support/clients.js';
 
 afterAll(cleanUp);
@@ -288,6 +291,43 @@ describe('a single node', () => {
     await expect(embed({ ...options, ...(await single()) })).rejects.toMatchObject({ code: 'LISTEN_FAILED' });
     await store.close();
     await expect(embed({ ...options, cluster: 'other' })).rejects.toThrow("set cluster: 'synod'");
+  });
+});
+
+describe('the early revocation of leases', () => {
+  it('spares those of another directory, even with the same node id', async () => {
+    await using other = await embed(await single());
+    const { id } = await other.client.session();
+    const options = { ...(await single()), serve: { port: 0 } };
+    const first = await embed(options);
+    await jsonClient({ endpoint: first.endpoint ?? '' })('lease/grant', { ID: String(id), TTL: 600 });
+    await first.close();
+    await using second = await embed(options);
+    // The client's calls wait for the revocations.
+    await second.client.keys('').get('a');
+    const { leases } = await jsonClient({ endpoint: second.endpoint ?? '' })('lease/leases');
+    expect(leases).toEqual([{ ID: String(id) }]);
+  });
+
+  it('spares a new lease with the same id', async () => {
+    const etcd = await started();
+    const { kv } = storeOf(await etcd.leader())?.server.backend ?? expect.unreachable();
+    const grant = (id: bigint) => kv.control(() => ({ type: 'grantLease', lease: { id, ttlSeconds: 600 } }));
+    await grant(1n);
+    vi.spyOn(kv, 'write').mockImplementationOnce(async (...given) => {
+      await kv.control(() => ({ type: 'revokeLease', id: 1n }));
+      await grant(1n);
+      return await kv.write(...given);
+    });
+    await expect(new ProcessLeases(kv).revokeAll(() => true)).rejects.toMatchObject({
+      code: 'LEASE_NOT_FOUND',
+    });
+  });
+
+  it('tells apart the processes that share a node', async () => {
+    const { directory } = await single();
+    for (const leases of [new SharedLeases(), new SharedLeases()]) await leases.register(directory);
+    expect(readdirSync(join(directory, 'clients'))).toHaveLength(2);
   });
 });
 

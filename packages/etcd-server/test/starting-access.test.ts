@@ -76,7 +76,8 @@ describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
     const joining = await startLearner();
     await expect.poll(() => joining.machine.revision).toBeGreaterThan(1);
     expect(await joining.statusOf(staleRead)).toEqual(unavailable);
-    expect(await joining.statusOf('/v1/log')).toEqual(unavailable);
+    for (const path of ['/v1/log', '/v1/jobs', '/v1/recording'])
+      expect(await joining.statusOf(path), path).toEqual(unavailable);
     expect(await joining.statusOf('/v1/events')).toBe(200);
 
     const restarted = await restartAlone(joining);

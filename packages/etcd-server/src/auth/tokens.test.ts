@@ -27,6 +27,8 @@ describe.each([
     const tokens = tokensFor(method, key);
     // Without `await`: the thread pool is left to snapshots and the application.
     tokens.verify(token);
+    // The second check uses the caches.
+    tokens.verify(token);
     return tokens.userOf(token, accounts);
   };
 

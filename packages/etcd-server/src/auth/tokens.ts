@@ -108,6 +108,7 @@ export class Tokens {
     const { kid, username, stamp, nbf = 0, exp = Number.POSITIVE_INFINITY } = this.#claimsOf(token);
     if (typeof username !== 'string' || typeof exp !== 'number') return;
     if (typeof nbf !== 'number' || nbf * 1000 > Date.now() || exp * 1000 <= Date.now()) return;
+    // Nodes sign only tokens with a stamp. This check stays, because a token without one could not be withdrawn.
     if (stamp === undefined && this.#configuredKeys === undefined) return;
     this.#verified.set(token, {
       user: username,
@@ -147,6 +148,7 @@ export class Tokens {
         method: ownMethod,
         verifying: this.#publicKey(kid),
       };
+      // The signature is always verified with `method`. RFC 8725 §3.1 requires that `alg` names it too.
       if (alg !== method || crit !== undefined || verifying === undefined) return {};
       const digest = createHash('sha256').update(token).digest('base64');
       if (this.#forged.has(digest)) return {};

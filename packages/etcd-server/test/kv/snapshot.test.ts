@@ -2,6 +2,7 @@ import { DecodeError, encodeUtf8 } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { KvStateMachine } from '../../src/kv/index.js';
 import {
+  encodeCheckpointLeases,
   encodeCompact,
   encodeGrantLease,
   encodePut,
@@ -55,6 +56,10 @@ describe('snapshots', () => {
     const snapshot = store.machine.snapshot();
     store.put('a', '3');
     store.apply(encodeGrantLease({ id: 3n, ttlSeconds: 60 }));
+    store.apply(
+      encodeCheckpointLeases([{ id: -2n, index: store.machine.leaseIndex(-2n) ?? 0, usedMs: 5000 }]),
+    );
+    store.apply(encodeSetAlarm({ member: 1n, type: 'NOSPACE' }, true));
     store.apply(encodeSetMetadata([['name', 'later']]));
     store.apply(encodeCompact(store.machine.revision));
     const restored = new KvStateMachine();

@@ -135,6 +135,13 @@ it.each(['queryInSteps', 'lockQueryInSteps'] as const)(
       store.delete(all);
       store.apply(encodeCompact(machine.revision));
       machine.reclaim();
+      // A later read, which needs no old versions, must not release them either.
+      nextStep(
+        machine.queryInSteps({
+          compares: Array(2000).fill({ key: 'a', target: 'version', result: 'equal', value: 0 }),
+        }),
+      );
+      machine.reclaim();
     });
     expect(readResponse(result, 'range').kvs.length).toBe(count);
   },
@@ -149,6 +156,10 @@ it.each([
   const read = () => [
     machine.get(nameOf(0))?.version,
     machine.range({ ...all, countOnly: true }).count,
+    machine.range({ key: nameOf(0) }).count,
+    finishSteps(
+      machine.queryInSteps({ compares: [{ key: nameOf(0), target: 'version', result: 'equal', value: 1 }] }),
+    ).succeeded,
     [...machine.changesSince(3)].length,
     [...machine.history(nameOf(0))].length,
     [...machine.versions()].length,
@@ -165,6 +176,27 @@ it.each([
   expect([reported, machine.isApplying, machine.hash()]).toEqual([[count], false, control.machine.hash()]);
   if (result.type === 'transaction')
     expect(shown(readResponse(result, 'deleteRange').prevKvs)).toBe(shown(filled().machine.range(all).kvs));
+});
+
+it('a query cannot read a revision that is created between its steps', () => {
+  const store = filled();
+  const steps = store.machine.queryInSteps({
+    compares: [{ ...all, target: 'version', result: 'equal', value: 1 }],
+    success: [{ type: 'range', key: 'other', revision: 3 }],
+  });
+  expect(() => interleaved(steps, () => store.put('other', ''))).toThrow(
+    expect.objectContaining({ code: 'FUTURE_REVISION' }),
+  );
+});
+
+it('a transaction writes nothing if a nested one is refused', () => {
+  const store = new TestStore();
+  const nested: Operation = {
+    type: 'transaction',
+    success: [{ type: 'put', key: 'b', value: '', lease: 9n }],
+  };
+  const result = store.apply(encodeTransaction({ success: [{ type: 'put', key: 'a', value: '' }, nested] }));
+  expect([result.type, store.machine.stats().keys]).toEqual(['refused', 0]);
 });
 
 it('a compaction takes effect at its last step, and space that is reclaimed meanwhile does not change its result', () => {
