@@ -44,6 +44,16 @@ describe('disk failures of a running node', () => {
     for (const key of ['before', 'during', 'after']) expect(await cluster.get(key)).toBe('value');
   });
 
+  it('a disk that has become read-only counts as failed, although the node cannot delete its lock', async () => {
+    const follower = await cluster.follower();
+    await fs.writeFile(faultFile, `${follower} EROFS write`);
+    await putWithRetries('read-only');
+    const exit = await cluster.exitOf(follower);
+    await fs.rm(faultFile);
+    await cluster.restart(follower);
+    expect(exit).toMatchObject({ code: 12, message: expect.stringContaining('failed (EROFS') });
+  });
+
   it('if the disk of the leader is full, another node becomes leader, and the node recovers without a restart', async () => {
     await cluster.put('before-full', 'value');
     const full = await cluster.leader();
