@@ -97,8 +97,8 @@ export type RuntimeEvent =
       readonly code?: DisconnectCode | undefined;
     }
   /**
-   * A peer has recorded this node's incarnation, the random id of its storage. So far `acceptances` voters have done
-   * so. `needed` of them are required before this node is admitted to the cluster.
+   * A peer has recorded this founder's incarnation, the random id of its storage. So far `acceptances` other founders
+   * have done so. `needed` of them are required before this node is admitted to the cluster.
    */
   | {
       readonly type: 'acceptedByPeer';

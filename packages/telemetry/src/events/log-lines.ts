@@ -68,10 +68,7 @@ const sentences: Sentences = {
   peerDown: ['warn', 'lost the connection to {peer}: {reason}'],
   connectionFailed: ['warn', '{message}'],
   peerRefused: ['warn', 'refused {peer} ({refusal.code}): {refusal.reason}'],
-  incarnationCorrected: [
-    'warn',
-    'accepts {peer} again: the voters confirmed that it runs on its original disk',
-  ],
+  incarnationCorrected: ['warn', 'accepts {peer} again: it runs on the disk that the log names for its id'],
   refusedByPeer: ['warn', 'refused by {peer} ({refusal.code}): {refusal.reason}'],
   connectionRejected: ['warn', 'rejected a connection from {remote} to the peer port: {reason}'],
   damaged: ['warn', 'received damaged data from {peer}: {reason}'],
