@@ -22,7 +22,8 @@ export interface CloseOptions {
    *
    * The default waits for the pending calls of `submit`, `propose` and `retry`. It gives up early enough to leave time
    * for the rest of the shutdown: a third of `timeoutMs` or 5 seconds, whichever is less. A call made during this wait
-   * is either handled as usual, or refused with `CLOSED` and has no effect.
+   * is either handled as usual, or refused with `CLOSED` and has no effect. On a leader, the default also waits for the
+   * writes that other nodes have forwarded.
    */
   readonly drain?: (() => Promise<void>) | undefined;
 }
