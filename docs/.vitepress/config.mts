@@ -3,7 +3,7 @@ import { defineConfig } from 'vitepress';
 import { anchorOf } from '../../.config/markdown.mjs';
 import { dark, light, logo, repository } from '../brand.js';
 import { writePackagePages } from '../package-pages.js';
-import { translateLinks, translateTagline } from './links.js';
+import { translateLinks, translateTagline, wrapPremiseLinks } from './links.js';
 import { copyReference, referenceInSearch } from './reference.js';
 import { search } from './search.js';
 import { page, sidebar } from './sidebar.js';
@@ -48,6 +48,7 @@ export default defineConfig({
     anchor: { slugify: anchorOf },
     config(markdown) {
       markdown.use(translateLinks);
+      markdown.use(wrapPremiseLinks);
       // The search renders every page a second time, and most of that time goes into highlighting.
       const { highlight } = markdown.options;
       const results = new Map<string, string>();

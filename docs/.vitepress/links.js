@@ -18,6 +18,20 @@ export function translateLinks(markdown) {
   });
 }
 
+/** A plugin of markdown-it for "Why Synod is safe". It wraps each premise's links, which follow a line break, for theme/premises.css. */
+export function wrapPremiseLinks(markdown) {
+  markdown.core.ruler.push('wrap-premise-links', ({ tokens, env, Token }) => {
+    if (env.relativePath !== 'guide/why-synod-is-safe.md') return;
+    const html = (content) => Object.assign(new Token('html_inline', '', 0), { content });
+    for (const { children } of tokens) {
+      const lineBreak = children?.findLastIndex(({ type }) => type === 'hardbreak') ?? -1;
+      if (lineBreak === -1) continue;
+      children[lineBreak] = html(' <small class="premise-links">');
+      children.push(html('</small>'));
+    }
+  });
+}
+
 /** Translates the links in the front page's tagline. VitePress does not add the site's base to them, so they stay relative. */
 export function translateTagline({ frontmatter: { hero } }) {
   if (hero === undefined) return;

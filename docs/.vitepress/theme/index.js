@@ -6,6 +6,8 @@ import DefaultTheme from 'vitepress/theme';
 import PlaygroundLayout from './playground-layout.vue';
 // biome-ignore lint/correctness/useImportExtensions: the file is a style sheet.
 import './home.css';
+// biome-ignore lint/correctness/useImportExtensions: the file is a style sheet.
+import './premises.css';
 
 export default {
   extends: DefaultTheme,
