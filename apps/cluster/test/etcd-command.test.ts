@@ -115,6 +115,37 @@ test('a member that has lost its directory is refused, and can be added again', 
   await logged(startMember(33, `${replaced} --initial-cluster-state existing`));
 });
 
+test('an added member is admitted at its first start, and is refused after it has lost its directory', async () => {
+  const tls = peerTls(memberPem);
+  const existing = (n: number, other: number) =>
+    `${tls} --initial-cluster-state existing --initial-cluster m${other}=${peerUrl(other)},m${n}=${peerUrl(n)}`;
+  const add = async (n: number) =>
+    (await post<{ member: Member }>(34, 'cluster/member/add', { peerURLs: [peerUrl(n)], isLearner: true }))
+      .member;
+  const firstFlags = `${tls} --max-learners 2`;
+  const first = await logged(startMember(34, firstFlags));
+  const lost = await add(35);
+  await add(36);
+  await stop(await logged(startMember(35, existing(35, 34))));
+  await logged(startMember(36, existing(36, 34)));
+
+  // Only m36 answers. It has never met m35, so it knows the disk of m35 only from the log.
+  await stop(first);
+  const wiped = `${existing(35, 36)} --data-dir ${path.join(root, 'wiped-learner')}`;
+  expect(await startMember(35, wiped).ended).toMatchObject({
+    code: 11,
+    stderr: expect.stringContaining('has already been bootstrapped'),
+  });
+
+  // The same name and URL get a new id.
+  await logged(startMember(34, firstFlags));
+  await post(34, 'cluster/member/remove', lost);
+  const again = await add(35);
+  await logged(startMember(35, wiped));
+  await post(34, 'cluster/member/promote', again);
+  await post(35, 'kv/put', { key: 'YQ==', value: 'YQ==' });
+});
+
 test('the only voter is refused on an empty directory, even if no member can reach it', async () => {
   const tls = peerTls(memberPem);
   const existing = `${tls} --initial-cluster-state existing --initial-cluster m37=${peerUrl(37)},m38=${peerUrl(38)}`;
