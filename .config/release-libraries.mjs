@@ -34,12 +34,18 @@ export function checkNotices(directory, dist) {
   if (files.includes('dashboard')) libraries.push(...dashboardLibraries());
   const notices = textOf('.txt');
   for (const library of libraries) {
-    const license = fs.readdirSync(library).find((file) => /^licen[cs]e/i.test(file));
+    const license = licenseOf(library);
     assert.ok(
-      license !== undefined && notices.includes(fs.readFileSync(path.join(library, license), 'utf8').trim()),
+      license !== undefined && notices.includes(license),
       `${path.basename(library)} is bundled without its license: let the build copy that into a .txt file in dist`,
     );
   }
+}
+
+/** Returns the text of the license file in the directory `library`, or `undefined` if there is none. */
+export function licenseOf(library) {
+  const license = fs.readdirSync(library).find((file) => /^licen[cs]e/i.test(file));
+  return license && fs.readFileSync(path.join(library, license), 'utf8').trim();
 }
 
 function dashboardLibraries() {

@@ -1,9 +1,11 @@
 // Checks the built site: every link within it has a target, headings included, typical searches find the right guide,
-// the name of a main export finds its page, the usual names of an algorithm lead to it, and all files together stay small
-// enough to host and to clone. VitePress itself refuses links to missing pages, but not to missing headings.
+// the name of a main export finds its page, the usual names of an algorithm lead to it, the licenses of libraries are
+// served, and all files together stay small enough to host and to clone. VitePress itself refuses links to missing pages,
+// but not to missing headings.
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { noticesFile } from './.vitepress/notices.js';
 import { readSearchEntries } from './.vitepress/reference.js';
 import { repository } from './brand.js';
 import { firstHits } from './search-site.js';
@@ -69,6 +71,17 @@ const algorithms = [
   ['ByteWriter', '/packages/core', ['binary codec']],
   ['Random', '/packages/core', ['seeded random numbers']],
 ];
+/** Libraries that reach the site by each of its ways: the playground, the theme, the search, the fonts and the API reference. */
+const libraries = [
+  'preact',
+  'uplot',
+  'vitepress',
+  '@vue/runtime-core',
+  'minisearch',
+  '@fontsource/inter',
+  'typedoc',
+  'lunr',
+];
 
 const files = readdirSync(site, { recursive: true, withFileTypes: true })
   .filter((entry) => entry.isFile())
@@ -77,7 +90,7 @@ const pages = new Map(
   files.filter((file) => file.endsWith('.html')).map((file) => [urlOf(file), readPage(file)]),
 );
 const problems = [...pages].flatMap(([url, { links }]) => links.flatMap((link) => brokenLink(url, link)));
-problems.push(...failedSearches(), ...unlistedAlgorithms());
+problems.push(...failedSearches(), ...unlistedAlgorithms(), ...missingNotices());
 
 const bytes = files.reduce((sum, file) => sum + statSync(file).size, 0);
 const megabytes = (bytes / 1024 / 1024).toFixed(1);
@@ -138,6 +151,20 @@ function unlistedAlgorithms() {
     if (rows.some((row) => row.includes(name) && row.includes(`>${exported}</a>`))) return [];
     return [`api-index.md must have a row with "${name}" and a link to ${exported}`];
   });
+}
+
+function missingNotices() {
+  const file = path.join(site, noticesFile);
+  if (!existsSync(file)) return [`the site has no ${noticesFile}`];
+  const sections = readFileSync(file, 'utf8').split(/^## /m);
+  const hasNotice = (name) => sections.some((text) => text.startsWith(`${name} `) && /copyright/i.test(text));
+  const hasLink = (page) => readFileSync(path.join(site, page), 'utf8').includes(`/${noticesFile}"`);
+  const unnamed = libraries.filter((name) => !hasNotice(name));
+  const unlinked = ['index.html', 'playground.html', 'api/index.html'].filter((page) => !hasLink(page));
+  return [
+    ...unnamed.map((name) => `${noticesFile} must have the license of ${name}`),
+    ...unlinked.map((page) => `${page} must have a link to ${noticesFile}`),
+  ];
 }
 
 function decoded(attribute) {

@@ -4,6 +4,7 @@ import { anchorOf } from '../../.config/markdown.mjs';
 import { dark, light, logo, repository } from '../brand.js';
 import { writePackagePages } from '../package-pages.js';
 import { translateLinks, translateTagline, wrapPremiseLinks } from './links.js';
+import { notices, noticesFile } from './notices.js';
 import { copyReference, referenceInSearch } from './reference.js';
 import { search } from './search.js';
 import { page, sidebar } from './sidebar.js';
@@ -61,7 +62,7 @@ export default defineConfig({
     },
   },
   vite: {
-    plugins: [referenceInSearch()],
+    plugins: [referenceInSearch(), notices()],
     // The playground is compiled from the sources of the packages.
     resolve: { conditions: ['@synod/source'] },
     // The search index is a single file, which a browser loads with the first search.
@@ -79,5 +80,7 @@ export default defineConfig({
       ...(repository === undefined ? [] : [page('Repository', repository)]),
     ],
     sidebar,
+    // Only the front page and the playground show the footer. The link is relative, because the site may be served under any path.
+    footer: { message: `<a href="./${noticesFile}">Third-party licenses</a>` },
   },
 });
