@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs/promises';
 import * as net from 'node:net';
 import * as path from 'node:path';
+import type { LogDocument } from '@synod/telemetry';
 import {
   cleanUp,
   isAlive,
@@ -221,6 +222,22 @@ describe('the demo', () => {
       /dropped +[1-9].* corrupted ([1-9]\d*)\nreceived .* each once and in order +\(\1 caught by checksum, [1-9]\d* sent again/,
     );
     expect(await fs.readdir(temporary)).toEqual([]);
+  });
+
+  it("writes its greeting after the leader's fence, so that the log shows it once", async () => {
+    // A write that does not wait for the fence appears twice in only about half of the starts.
+    for (let start = 0; start < 4; start++) {
+      const demo = new Program(['demo', '--workers=0', ...(await portOption())]);
+      const [, node, url] = await demo.printed(/committed by (n\d).*dashboard +(http\S+)\n/s);
+      const response = await fetch(`${url}/v1/log?node=${node}`);
+      const { entries }: LogDocument = JSON.parse(await response.text());
+      const greetings = entries.filter(({ summary }) => summary.startsWith('put "greeting"'));
+      const fences = entries.filter(({ summary }) => summary === 'change the metadata');
+      expect(greetings).not.toHaveLength(0);
+      // On a busy machine, the leader can change. Each further fence may outdate the write once.
+      expect(greetings.length).toBeLessThanOrEqual(fences.length);
+      await demo.stop('SIGTERM');
+    }
   });
 
   it('continues after a slow start, except with --smoke', async () => {

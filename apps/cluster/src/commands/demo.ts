@@ -5,6 +5,7 @@ import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvariantViolation } from '@synod/core';
 import { describeThrown, invariant } from '@synod/core/toolkit';
+import type { LogDocument, NodeStatusDocument } from '@synod/telemetry';
 import { formatAmount, noticeInLine } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
 import { RestClient } from '../api/rest-client.js';
@@ -12,6 +13,7 @@ import type { ResultsDocument, WorkersDocument } from '../api/rest-documents.js'
 import { addSettingFlags, settingOption } from '../config/shared-flags.js';
 import { exitCodes, exitUsage } from '../exit-codes.js';
 import { strategyNames } from '../gateway/node-balancer.js';
+import type { NodeDirectory } from '../gateway/node-directory.js';
 import type { DemoWorkers } from '../local/demo-workers.js';
 import {
   type ClusterFlags,
@@ -35,6 +37,7 @@ interface DemoFlags extends Omit<ClusterFlags, 'data'> {
 type OnDelay = (error: unknown) => void;
 
 const leaderTimeoutMs = 20_000;
+const fenceTimeoutMs = 5_000;
 const workersTimeoutMs = 60_000;
 
 /** Adds the command. */
@@ -191,6 +194,7 @@ function tooFewNodes(exits: readonly (number | undefined)[]): Error {
 async function showStore({ identity, gateway, clientSecurity }: LocalCluster): Promise<void> {
   const client = new RestClient(gateway.url, 15_000, clientSecurity);
   try {
+    await waitForFence(client, gateway.directory);
     const value = Buffer.from(`hello from ${identity.cluster}`);
     const put = await client.put('greeting', value);
     printStep(
@@ -212,6 +216,27 @@ async function showStore({ identity, gateway, clientSecurity }: LocalCluster): P
   } finally {
     client.close();
   }
+}
+
+/**
+ * Waits until the leader has applied its first command, which is a fence (see `replicated-kv.ts`). A write that starts
+ * earlier can be outdated by the fence and proposed again, so the dashboard's log would show it twice.
+ */
+async function waitForFence(client: RestClient, directory: NodeDirectory): Promise<void> {
+  for (const endMs = performance.now() + fenceTimeoutMs; performance.now() < endMs; await sleep(20)) {
+    const leader = directory.leader();
+    // The wait only keeps the log tidy. If the cluster has a lasting fault, the write reports it.
+    if (leader !== undefined && (await hasAppliedFence(client, leader.id).catch(() => false))) return;
+  }
+}
+
+async function hasAppliedFence(client: RestClient, id: string): Promise<boolean> {
+  const log = await client.request<LogDocument>('GET', `/v1/log?node=${id}`, 'entries');
+  // The gateway's copy of the status may be out of date, and the first leader is sometimes replaced at once.
+  const status = await client.request<NodeStatusDocument>('GET', `/v1/status?node=${id}`, 'state');
+  const { engine } = status.document;
+  if (engine?.role !== 'leader') return false;
+  return log.document.entries.some(({ kind, term }) => kind === 'command' && term === engine.term);
 }
 
 function startWorkers(workers: DemoWorkers): void {
