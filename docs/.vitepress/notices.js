@@ -57,5 +57,5 @@ function noticeOf(library) {
 function declaredLicense({ name, license, author }) {
   if (license === undefined || author === undefined)
     throw new Error(`the site contains ${name}, which has no license file and lacks "license" or "author"`);
-  return `By ${author.name ?? author}. License: ${license} (https://spdx.org/licenses/${license}.html).`;
+  return `Author: ${author.name ?? author}\nLicense: ${license} (https://spdx.org/licenses/${license}.html)`;
 }
