@@ -88,8 +88,12 @@ export class RuntimeNode {
   address: string;
   /** The list of voters to configure at the next start; empty for no list. Set only in a simulation of deploys. */
   peers: readonly NodeId[] | undefined;
+  /** The founding members to configure if `peers` is undefined. */
+  founders: readonly NodeId[];
   /** Whether the node asks an existing member to let it join when it starts, because it is new or has a new address. */
   joins = false;
+  /** The node that it asks to join. Default: a random member. */
+  contact: RuntimeNode | undefined;
   /** Whether the node must stay down, because it has not been added yet, or was removed and switched off. */
   isOff: boolean;
   /** Whether the node was started with wrong options, which the node itself or its peers should refuse. */
@@ -101,6 +105,7 @@ export class RuntimeNode {
   /** Functions that run when the process ends. */
   readonly #atEnd = new Set<() => void>();
   readonly #transferListeners: ((sender: NodeId) => void)[] = [];
+  readonly #membershipListeners: (() => void)[] = [];
   /** The latest membership that this process has reported. */
   #announced: Omit<MembershipStatus, 'commitIndex'> | undefined;
   #timing: ClusterOptions['timing'] | undefined;
@@ -115,7 +120,8 @@ export class RuntimeNode {
   constructor(id: NodeId, random: Random, cluster: Surroundings) {
     this.id = id;
     this.address = firstAddress(id);
-    this.isOff = !cluster.options.founders.includes(id);
+    this.founders = cluster.options.founders;
+    this.isOff = !this.founders.includes(id);
     this.#cluster = cluster;
     this.#random = random;
     const pace = drawMachinePace(random, cluster.options.clockDrift);
@@ -214,6 +220,11 @@ export class RuntimeNode {
     return new Promise((resolve) => this.#transferListeners.push(resolve));
   }
 
+  /** Resolves when the node's membership next changes. */
+  nextMembership(): Promise<void> {
+    return new Promise((resolve) => this.#membershipListeners.push(resolve));
+  }
+
   /**
    * Sends a call to the node, with network delays.
    *
@@ -285,12 +296,12 @@ export class RuntimeNode {
   }
 
   async #open(wrong: WrongStart): Promise<void> {
-    const { id, machine } = this;
+    const { id, machine, founders } = this;
     const { subject, options, world, contacts, addresses, workload } = this.#cluster;
     const { process } = machine;
     const random = this.#random.fork(`process ${process}`);
     const engine = (wrong.hasOtherEngine ? subject.otherEngine : undefined) ?? subject.engine;
-    const { timing, tickMs, founders } = options;
+    const { timing, tickMs } = options;
     this.#timing = timing;
     const platform = await this.#openPlatform(random);
     const others = contacts.filter((member) => member !== this);
@@ -317,7 +328,7 @@ export class RuntimeNode {
       onProgress: onEvent,
       ...(addresses && {
         addresses: { [id]: { peer: this.address } },
-        join: this.joins && asked.length > 0 ? pick(random, asked).address : undefined,
+        join: this.joins && asked.length > 0 ? (this.contact ?? pick(random, asked)).address : undefined,
         // Once the node has saved its members, omit `initialMembers`, to test that the saved ones are enough.
         initialMembers: founders.includes(id) && !machine.disk.members ? first : undefined,
       }),
@@ -359,7 +370,7 @@ export class RuntimeNode {
   async #openPlatform(random: Random): Promise<Platform> {
     const { id, machine } = this;
     const { subject, options, world, addresses } = this.#cluster;
-    const { clock, defer } = machine;
+    const { clock, defer, disk } = machine;
     const storage = await (subject.storage ?? drawnWal())({
       node: id,
       fileSystem: machine.drive.boot(),
@@ -371,6 +382,7 @@ export class RuntimeNode {
           world.fail('nodes start', `${id} finds damage that was not injected`);
       },
     });
+    disk.incarnations = storage.incarnations;
     const network = this.#cluster.network.transport(machine);
     const transport = subject.transport?.({
       network,
@@ -468,8 +480,10 @@ export class RuntimeNode {
     world.reach(event.type);
     const { open } = this;
     if (event.type === 'campaignStarted' && open !== undefined) open.campaignedMs = world.nowMs;
-    if (event.type === 'membershipChanged')
+    if (event.type === 'membershipChanged') {
       this.#announced = { membership: event.membership, membershipIndex: event.index };
+      for (const wake of this.#membershipListeners.splice(0)) wake();
+    }
     if (event.type === 'commitAdvanced' && haveMembersChanged) {
       // While `open` is unset, use the membership from the last event: a node that has changed its address can lead and
       // commit before `openInternalNode` has returned.

@@ -57,6 +57,8 @@ export type RuntimeRule =
   | 'members'
   /** All participating nodes have the same founding members and epoch (an id that a restore or recovery changes). */
   | 'one cluster'
+  /** At most one incarnation (storage id) of each node id is ever admitted to consensus. */
+  | 'one disk'
   /**
    * A configured list of voters takes effect only if every node in the list, and a majority of the previous voters,
    * have been configured with that list.

@@ -1,8 +1,8 @@
 /**
  * Checks a cluster while an operator deploys new lists of voters (`peers`), in several rounds. No second cluster may
- * form. A list may take effect only if all its nodes and a majority of the old voters were started with it.
+ * form, and no second disk may be admitted for an id. A list may take effect only if all its nodes and a majority of the old voters were started with it.
  */
-import { majority, type NodeId, type NodeIdentity, votersOf } from '@synod/core';
+import { type Incarnation, majority, type NodeId, type NodeIdentity, votersOf } from '@synod/core';
 import type { RuntimeCluster } from '../runtime-cluster.js';
 
 /** Returns the sorted ids as one string, so that lists can be compared. */
@@ -12,10 +12,16 @@ export function textOf(ids: readonly NodeId[]): string {
 
 /** The checks of one run. */
 export class DeployChecks {
+  readonly founders: readonly NodeId[];
   /** The voters of the latest committed membership. */
   voters: readonly NodeId[];
-  /** The nodes whose storage records that they were admitted to the cluster. */
-  readonly admitted = new Set<NodeId>();
+  /** The incarnation of each node whose storage has recorded that it was admitted to the cluster. */
+  readonly admitted = new Map<NodeId, Incarnation>();
+  /**
+   * Whether the operator makes requests whose outcomes it does not learn. Any change of the voters may then come from
+   * such a request, so none can be attributed to a list.
+   */
+  hasOpenRequests = false;
   readonly #cluster: RuntimeCluster;
   /** For each list, the nodes that have run with it in this round. */
   readonly #stated = new Map<string, Set<NodeId>>();
@@ -27,6 +33,7 @@ export class DeployChecks {
 
   constructor(cluster: RuntimeCluster, founders: readonly NodeId[]) {
     this.#cluster = cluster;
+    this.founders = founders;
     this.voters = founders;
     this.#lastList = textOf(founders);
   }
@@ -61,11 +68,13 @@ export class DeployChecks {
 
   #checkIdentities(): void {
     const { nodes, world } = this.#cluster;
-    for (const { id, running, isMisconfigured } of nodes) {
-      const identity = running?.platform.storage.incarnations.identity;
-      if (identity === undefined) continue;
-      if (isMisconfigured) world.fail('one cluster', `${id} is admitted on an empty disk`);
-      this.admitted.add(id);
+    for (const { id, machine } of nodes) {
+      const { identity, own } = machine.disk.incarnations ?? {};
+      if (identity === undefined || own === undefined) continue;
+      const earlier = this.admitted.get(id) ?? own;
+      if (earlier !== own)
+        world.fail('one disk', `${id} is admitted with ${own}, and before with ${earlier}`);
+      this.admitted.set(id, own);
       const first = this.#first ?? identity;
       // Nodes of one cluster share an id, the epoch. A node may at first know only the beginning of this id, so
       // two epochs match if one starts with the other.
@@ -90,7 +99,7 @@ export class DeployChecks {
     const isRequested = list === this.#requested;
     this.#requested = undefined;
     // This excuses one change, and only to exactly the voters that the operator requested.
-    if (isRequested) return;
+    if (isRequested || this.hasOpenRequests) return;
     const stating = this.#stated.get(list) ?? new Set();
     const change = `the voters ${textOf(before)} became ${list}`;
     const hasMajority = before.filter((id) => stating.has(id)).length >= majority(before.length);

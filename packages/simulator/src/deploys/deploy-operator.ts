@@ -9,6 +9,7 @@ import type { RuntimeCluster } from '../runtime-cluster.js';
 import type { RuntimeNode } from '../runtime-node.js';
 import { type DeployChecks, textOf } from './deploy-checks.js';
 import type { DeployFaultKind, DeployRoundKind } from './deploy-script.js';
+import { LostDisks } from './lost-disks.js';
 
 type List = readonly NodeId[];
 
@@ -61,6 +62,7 @@ export class DeployOperator {
     this.#random = random;
     checks.beginRound();
     this.#cluster.world.log('', () => `round: ${kind}`);
+    if (kind === 'lostDisks') return await this.#loseDisks();
     if (kind === 'manual' && voters.length > 1) return await this.#removeByHand();
     if (kind === 'wipe' && voters.length > 1) return await this.#wipe();
     // Keep one current voter in every list, because a list of only empty nodes could found a second cluster.
@@ -238,6 +240,13 @@ export class DeployOperator {
     node.isMisconfigured = false;
     await node.start();
     await this.#settle(this.#checks.voters);
+  }
+
+  async #loseDisks(): Promise<void> {
+    const checks = this.#checks;
+    await new LostDisks(this.#cluster, checks, this.#random).run();
+    // A founder may never be admitted: it may have lost a disk that others have recorded, or too many founders have left.
+    await this.#settle(checks.voters.filter((id) => checks.admitted.has(id)));
   }
 
   #nodesOf(list: List): readonly RuntimeNode[] {

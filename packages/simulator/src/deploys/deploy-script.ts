@@ -12,7 +12,7 @@ export const deployFaultKinds = ['kill', 'powerLoss', 'partition', 'pause'] as c
 /** A kind of fault during a deploy. */
 export type DeployFaultKind = (typeof deployFaultKinds)[number];
 
-/** What the operator does in one round. Each round ends without faults, and with a finished deploy. */
+/** What the operator does in one round. Each round ends without faults, and with a recovered cluster. */
 export type DeployRoundKind =
   /** Deploys a new list to all nodes. */
   | 'deploy'
@@ -27,7 +27,12 @@ export type DeployRoundKind =
   /** Removes a voter with `members.remove`, and restarts the nodes with their unchanged list. Needs two voters. */
   | 'manual'
   /** Starts a voter on an empty disk for a while. */
-  | 'wipe';
+  | 'wipe'
+  /**
+   * Changes the members through the API instead, and wipes disks meanwhile. It must be the last round, because it may
+   * leave ids that no disk can use any more.
+   */
+  | 'lostDisks';
 
 const roundKinds: readonly [DeployRoundKind, ...DeployRoundKind[]] = [
   'deploy',
@@ -65,6 +70,9 @@ export function drawDeployScript(
   const drawRound = () => ({ kind: pick(random, roundKinds), seed: random.uint32() });
   const rounds = Array.from({ length: random.integer(2, 4) }, drawRound);
   const faults = deployFaultKinds.filter(() => random.chance(0.7));
+  // Earlier rounds use up the nodes that have never met the others, so at most one comes before `lostDisks`.
+  if (random.chance(0.4))
+    rounds.splice(pick(random, [0, 0, 1]), rounds.length, { kind: 'lostDisks', seed: random.uint32() });
   return { seed, nodes: options.nodes ?? nodes, rounds, faults: options.faults ?? faults };
 }
 
@@ -80,7 +88,7 @@ export function parseDeployScript(json: string): DeployScript {
     seed: parseInteger(seed, 'seed', 0),
     nodes: parseInteger(nodes, 'nodes', 1, 5),
     rounds: parseArray(rounds, 'rounds').map((round) => ({
-      kind: parseChoice(round.kind, 'the kind of a round', roundKinds),
+      kind: parseChoice(round.kind, 'the kind of a round', [...roundKinds, 'lostDisks']),
       seed: parseInteger(round.seed, 'the seed of a round', 0),
     })),
     faults: parseArray(faults, 'faults').map((kind) => parseChoice(kind, 'a fault', deployFaultKinds)),

@@ -52,7 +52,8 @@ export async function runDeploys<Message extends EngineMessage, State extends St
       work(cluster, cluster.client(at, random.fork(`client ${at}`))),
     );
     for (const client of working) world.spawn(client);
-    await operator.found();
+    // The round `lostDisks` founds the cluster by itself, so that a disk can be lost during the founding.
+    if (script.rounds[0]?.kind !== 'lostDisks') await operator.found();
     for (const { kind, seed } of script.rounds) await operator.run(kind, new Random(seed));
     // Let the clients run a little longer, so that their answers reveal any write that was lost in the last round.
     await world.pause(1000);

@@ -12,6 +12,7 @@ import { bugRow, pageIntroduction, searchBug } from './bug-search.js';
 import { bugNamed } from './planted-bug.js';
 
 const runtime = { runtime: true, engine: 'raft' } as const;
+const admissionBugs = { 'uncommitted-assignment-admits': /one disk/, 'records-admit': /one disk/ };
 /** The flags of each simulation, its options, and the rule that each bug must violate. */
 const searches: readonly [string, RunOptions, Record<string, RegExp>][] = [
   [
@@ -73,8 +74,10 @@ const searches: readonly [string, RunOptions, Record<string, RegExp>][] = [
       'list-without-majority': /agreed voters/,
       'list-without-its-nodes': /agreed voters/,
       'list-applied-again': /lists apply once/,
+      ...admissionBugs,
     },
   ],
+  ['--deploys --bugs', { deploys: true, engine: 'paxos' }, admissionBugs],
 ];
 /** Ten times what the slowest search needs, so that the speed of the machine does not decide. */
 const cpuSecondsMax = 600;

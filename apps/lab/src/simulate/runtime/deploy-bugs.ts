@@ -1,6 +1,6 @@
 /**
- * Planted bugs in the code that founds a cluster and changes its voters according to the `peers` option. The simulation
- * of deploys must find every one.
+ * Planted bugs in the code that founds a cluster, admits nodes, and changes the voters according to the `peers` option.
+ * The simulation of deploys must find every one.
  */
 import { inNode, type PlantedBug } from '../bugs/planted-bug.js';
 
@@ -25,5 +25,15 @@ export const deployBugs: readonly PlantedBug[] = [
     file: 'node/identity/wanted-voters.ts',
     from: 'driver.members.membership.listedVoters ?? incarnations.identity.founders',
     to: 'votersOf(driver.members.membership)',
+  }),
+  inNode('uncommitted-assignment-admits', 'admits a node by an assignment that is only proposed', {
+    file: 'node/members/assigner.ts',
+    from: 'this.isPending = true;',
+    to: 'this.isPending = true; incarnations.learnAssignments(incarnations.identity.id, target.assignments);',
+  }),
+  inNode('records-admit', 'admits any node that a majority of the founders has recorded', {
+    file: 'node/identity/admission.ts',
+    from: '(this.isFounder && this.acceptances >= this.acceptancesNeeded)',
+    to: 'this.acceptances >= (this.isFounder ? this.acceptancesNeeded : majority(this.#others.size))',
   }),
 ];

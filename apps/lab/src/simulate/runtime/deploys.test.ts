@@ -21,6 +21,24 @@ it.each(['raft', 'paxos'] as const)(
   60_000,
 );
 
+it.each(['raft', 'paxos'] as const)(
+  'disks that are lost during changes of members violate no rule with %s',
+  async (engine) => {
+    const simulation = deploySimulation({ deploys: true, engine });
+    const reached: string[] = [];
+    for (const nodes of [1, 2, 3, 5]) {
+      const script = { seed: nodes, nodes, rounds: [{ kind: 'lostDisks', seed: nodes }], faults: [] };
+      const { result, explanation } = await simulation.parse(JSON.stringify(script)).run();
+      expect(result.rule, explanation).toBeUndefined();
+      reached.push(...Object.keys(result.coverage));
+    }
+    expect(reached).toEqual(
+      expect.arrayContaining(['lost disks: replace', 'lost disks: change interrupted', 'empty disk refused']),
+    );
+  },
+  60_000,
+);
+
 it('a run fails if the check of its history does', async () => {
   const script = parseDeployScript(JSON.stringify({ seed: 1, nodes: 1, rounds: [], faults: [] }));
   const createWorkload = () => Object.assign(new KvWorkload(), { checkHistory: () => 'a read is stale' });
