@@ -4,9 +4,17 @@
  * KIP-853.
  */
 import type { Assignments, LogIndex, Membership, NodeId } from '@synod/core';
-import type { NodeParts } from '../loop/node-parts.js';
+import type { Incarnations } from '../identity/incarnations.js';
+import type { WriteCounts } from '../identity/write-counts.js';
+import type { LocalCalls } from '../loop/local-calls.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
 
-type Dependencies = Pick<NodeParts, 'driver' | 'calls' | 'incarnations' | 'writeCounts'>;
+interface Dependencies {
+  readonly driver: EngineDriver;
+  readonly calls: LocalCalls;
+  readonly incarnations: Incarnations;
+  readonly writeCounts: WriteCounts;
+}
 
 /** Adds assignments to each change of members, and proposes those that become possible between two changes. */
 export class Assigner {

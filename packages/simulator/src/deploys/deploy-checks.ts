@@ -1,6 +1,7 @@
 /**
  * Checks a cluster while an operator deploys new lists of voters (`peers`), in several rounds. No second cluster may
- * form, and no second disk may be admitted for an id. A list may take effect only if all its nodes and a majority of the old voters were started with it.
+ * form, and no second disk may be admitted for an id. A list may take effect only if all its nodes and a majority of
+ * the old voters were started with it.
  */
 import { type Incarnation, majority, type NodeId, type NodeIdentity, votersOf } from '@synod/core';
 import type { RuntimeCluster } from '../runtime-cluster.js';
