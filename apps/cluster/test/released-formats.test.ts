@@ -9,6 +9,7 @@ import * as net from 'node:net';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { readWal, useWalDirectory } from '@synod/storage-wal';
 import {
   cleanUp,
   eventually,
@@ -18,7 +19,7 @@ import {
   waitFor,
 } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, test } from 'vitest';
-import { fetchJson, Program } from './cluster-process.js';
+import { fetchJson, Program, runSynod } from './cluster-process.js';
 
 /** Bytes are in base64. */
 interface Fixture {
@@ -44,6 +45,8 @@ afterEach(cleanUp);
 describe.each(recorded ? [] : readdirSync(folder))('release %s', (release) => {
   test.for(engines)('a store with %s reads its snapshot, its log and its messages', async (engine) => {
     const { directory, fixture } = await unpack(path.join(folder, release, `store-${engine}.json.gz`));
+    const { snapshot } = (await useWalDirectory(directory, readWal)).state;
+    expect(snapshot?.membership.assignments?.map(({ id }) => id)).toEqual(['n1', 'n2']);
     const { node, url, peerPort } = await startNode('n2', engine, directory);
     await node.printed('"started"');
     const socket = net.connect(peerPort, '127.0.0.1').on('error', () => {});
@@ -90,7 +93,12 @@ describe.runIf(recorded)('records (needs SYNOD_RECORD_RELEASE with the name of a
         await fetchJson(`${leader.url}/v1/kv/${entry(at).key}`, { method: 'PUT', body: entry(at).value });
       await eventually(() => fetchJson(`${follower.url}/v1/kv/${entry(to - 1).key}?consistency=stale`));
     };
-    await put(0, stored);
+    await put(0, 1);
+    // The first change of members assigns the ids. The learner never starts.
+    const learner = `n3=ws://${host}:${tapPort + 1}`;
+    const added = await runSynod(['member', 'add', learner, '--learner', '--endpoint', leader.url]);
+    expect(added.code).toBe(0);
+    await put(1, stored);
     await waitFor('a snapshot', async () =>
       Object.keys(await filesOf(second)).some((file) => file.endsWith('.snapshot')),
     );
