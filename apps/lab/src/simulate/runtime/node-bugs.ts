@@ -77,7 +77,7 @@ const bugs: readonly PlantedBug[] = [
     'plans a change from members that are not committed (once in Synod)',
     {
       file: 'node/members/member-service.ts',
-      from: 'if (!isMembershipPending) return',
+      from: 'if (!isMembershipPending && !assigner.isPending) return',
       to: 'return',
     },
     // This second check would still keep a pending change from being reported as complete.
