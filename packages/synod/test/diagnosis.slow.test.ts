@@ -4,7 +4,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
-import { afterAll, it } from 'vitest';
+import { afterAll, it, vi } from 'vitest';
 import { embed } from '../src/index.js';
 import { Site } from './real-nodes.js';
 
@@ -17,8 +17,11 @@ it.concurrent('reports scheduled backups that keep failing', async ({ expect }) 
   const backupDirectory = join(root, 'backups');
   const directory = join(root, 'n1');
   await using store = await embed({ id: 'n1', directory, backupDirectory, backupIntervalMs: 1000 });
-  await rm(backupDirectory, { recursive: true, force: true, maxRetries: 9 });
-  await writeFile(backupDirectory, '');
+  // A backup can create the directory again between these two steps.
+  await vi.waitFor(async () => {
+    await rm(backupDirectory, { recursive: true, force: true });
+    await writeFile(backupDirectory, '');
+  }, patience);
   await expect
     .poll(async () => (await store.explain()).findings, patience)
     .toContainEqual(
