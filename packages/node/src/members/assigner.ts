@@ -46,7 +46,7 @@ export class Assigner {
       .catch(() => undefined);
   }
 
-  /** Returns `target` with the current assignments, and with all that this leader may add. */
+  /** Returns `target` with the current assignments, plus one for each member that this leader may assign now. */
   complete(target: Membership): Membership & { readonly assignments: Assignments } {
     const { driver, incarnations } = this.#deps;
     const { members, assignments: present = [] } = driver.status().membership;
