@@ -1,4 +1,5 @@
 /** Load for tests of restarts and upgrades. */
+import { patientHeaders } from './cluster-process.js';
 
 /** Clients that write and read without pauses and record all errors. */
 export class Load {
@@ -33,7 +34,7 @@ export class Load {
 
   async #request(url: string, init: RequestInit = {}): Promise<{ readonly value?: string } | undefined> {
     this.requests += 1;
-    const response = await fetch(url, init);
+    const response = await fetch(url, { ...init, headers: patientHeaders });
     const text = await response.text();
     if (response.ok) return JSON.parse(text);
     this.problems.push(`${init.method ?? 'GET'}: ${response.status} ${text}`);

@@ -18,7 +18,7 @@ import type { ClusterDocument, NodeViewDocument } from '../src/api/rest-document
 export const synodFile = fileURLToPath(new URL('../dist/main.js', import.meta.url));
 
 /** Lets the gateway retry for as long as a busy machine may need to elect a leader. */
-const patientHeaders = { 'synod-timeout-ms': '30000' };
+export const patientHeaders = { 'synod-timeout-ms': '30000' };
 
 /** The running program. */
 export class Program extends Subprocess {

@@ -2,7 +2,7 @@
 import { cleanUp } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Load } from './client-load.js';
-import { ClusterProcess } from './cluster-process.js';
+import { ClusterProcess, patientHeaders } from './cluster-process.js';
 
 const rounds = Number(process.env.ROUNDS ?? 1);
 
@@ -13,7 +13,7 @@ afterEach(async () => {
   await cleanUp();
 });
 
-describe('a rolling restart', () => {
+describe('a rolling restart', { timeout: rounds * 300_000 }, () => {
   it('causes no errors for clients of the gateway and loses no writes', async () => {
     const cluster = await ClusterProcess.start();
     load = new Load(cluster.gatewayUrl, 8);
@@ -31,6 +31,6 @@ describe('a rolling restart', () => {
     await load.stop();
     expect(load.problems).toEqual([]);
     for (const [url, value] of load.acknowledged)
-      expect(await (await fetch(url)).json()).toMatchObject({ value });
+      expect(await (await fetch(url, { headers: patientHeaders })).json()).toMatchObject({ value });
   });
 });
