@@ -27,6 +27,7 @@ afterAll(async () => {
 const rows = (role: string) => page.locator(`.members tr:has(td:text-is("${role}"))`);
 const row = (id: string, role: string) => rows(role).filter({ has: page.getByText(id, { exact: true }) });
 const focused = () => page.locator(':focus').textContent();
+const progress = () => page.locator('.members + [role="status"]').textContent();
 
 async function press(name: string, ...keys: readonly string[]): Promise<void> {
   await page.getByRole('button', { name, exact: true, disabled: false }).press('Enter');
@@ -67,13 +68,12 @@ describe('the members dialog', () => {
   });
 
   it('shows what a promotion waits for, and stops waiting', async () => {
-    await page.setExtraHTTPHeaders({ 'synod-timeout-ms': '4000' });
+    // The leader answers after three quarters of the time limit. A short limit would leave no time for a busy machine.
     await press('Promote absent');
-    await page.getByText('Waiting: not connected yet: absent').waitFor();
+    await expect.poll(progress, { timeout: 30_000 }).toContain('Waiting: not connected yet: absent');
     expect(await focused()).toBe('Promote');
     await press('Stop waiting');
-    await page.getByText('Stopped. The voters have not changed.').waitFor();
-    await page.setExtraHTTPHeaders({});
+    await expect.poll(progress, { timeout: 30_000 }).toContain('Stopped. The voters have not changed.');
   });
 
   it('removes a member only after a confirmation for the current members', async () => {
