@@ -4,11 +4,12 @@ import { ClosedError } from '../contracts/errors.js';
 import type { MemberList } from '../contracts/member-request.js';
 import type { Platform } from '../contracts/platform.js';
 import type { AddressBook } from '../identity/address-book.js';
-import { checkEmptyNode, joinCluster } from './joining.js';
+import { checkEmptyNode, joinCluster, refused } from './joining.js';
 
-it('asks again when the member was closing', async () => {
-  const members = { founders: ['n1'] };
-  const askToJoin = vi.fn().mockRejectedValueOnce(new ClosedError('node n1')).mockResolvedValue(members);
+const answer = { founders: ['n1'] };
+
+/** Lets n2 join, with `askToJoin` as its network and without delays. */
+function joinWith(askToJoin: unknown, incarnations: object): Promise<MemberList> {
   const clock: Clock = {
     now: () => 0,
     after: (_, callback) => {
@@ -16,10 +17,40 @@ it('asks again when the member was closing', async () => {
       return () => undefined;
     },
   };
-  const parts = { clock, network: { askToJoin }, storage: { incarnations: { own: 'a' } }, transport: {} };
+  const parts = { clock, network: { askToJoin }, storage: { incarnations }, transport: {} };
   const platform = parts as unknown as Platform;
   const addresses = { own: {}, receive: () => undefined } as unknown as AddressBook;
-  expect(await joinCluster({ id: 'n2', join: 'ws://n1:7000', platform }, 'raft', addresses)).toBe(members);
+  return joinCluster({ id: 'n2', join: 'ws://n1:7000', platform }, 'raft', addresses);
+}
+
+it('asks again when the member was closing', async () => {
+  const askToJoin = vi.fn().mockRejectedValueOnce(new ClosedError('node n1')).mockResolvedValue(answer);
+  expect(await joinWith(askToJoin, { own: 'a' })).toBe(answer);
+});
+
+it.each([
+  ['that can be repeated', new ClosedError('node n1')],
+  ['for an empty node', refused('INCARNATION_LOST', 'n2 was a voter of the cluster with another disk')],
+])('asks again with its identity if it was admitted before a refusal %s', async (_, error) => {
+  const incarnations: { own: string; identity?: object } = { own: 'a' };
+  const askToJoin = async (_address: string, request: { founders?: unknown }) => {
+    if (request.founders !== undefined) return answer;
+    if (incarnations.identity !== undefined) throw refused('INCARNATION_LOST', 'the request is outdated');
+    incarnations.identity = { founders: ['n1'] };
+    throw error;
+  };
+  expect(await joinWith(askToJoin, incarnations)).toBe(answer);
+});
+
+it.each([
+  ['empty', undefined],
+  ['admitted', { founders: ['n1'] }],
+])('does not ask again if it is refused while it stays %s', async (_, identity) => {
+  const askToJoin = vi.fn().mockRejectedValue(refused('INCARNATION_LOST', 'n2 has had another disk'));
+  await expect(joinWith(askToJoin, { own: 'a', identity })).rejects.toMatchObject({
+    code: 'INCARNATION_LOST',
+  });
+  expect(askToJoin).toHaveBeenCalledOnce();
 });
 
 it.each([
