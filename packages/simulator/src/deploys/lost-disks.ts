@@ -57,6 +57,28 @@ export class LostDisks {
     }
     this.#runAllBut([]);
     await cluster.world.pause(settleMs);
+    await this.#replaceLeaderWithWrongRecord();
+  }
+
+  /**
+   * With five or more founders, a leader may have recorded a disk that a founder lost before its admission. It then
+   * refuses that founder, so a node with the right record must lead (`docs/guide/epochs.md`).
+   */
+  async #replaceLeaderWithWrongRecord(): Promise<void> {
+    const { nodes } = this.#cluster;
+    const { founders, admitted, voters } = this.#checks;
+    const hasWrongRecord = ({ running }: RuntimeNode) =>
+      founders.some((id) => {
+        const known = running?.members.incarnationOf(id);
+        return known !== undefined && admitted.has(id) && known !== admitted.get(id);
+      });
+    const leader = this.#cluster.node(this.#cluster.leader()?.node.id);
+    if (founders.length < 5 || leader === undefined || !hasWrongRecord(leader)) return;
+    const successor = nodes.find(
+      (node) => voters.includes(node.id) && node.running?.leader === leader.id && !hasWrongRecord(node),
+    );
+    if (successor === undefined) return;
+    await leader.call(({ node }) => node.members.transferLeadership(successor.id)).catch(codeOf);
   }
 
   /** Starts the founders with a fixed list, as `synod etcd` does. Some of them meet late or never. */

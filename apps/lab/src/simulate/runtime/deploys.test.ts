@@ -39,6 +39,24 @@ it.each(['raft', 'paxos'] as const)(
   60_000,
 );
 
+it.each([
+  ['a node becomes the only voter before its join is confirmed', 'paxos', 583004256, 1, 1539219128],
+  ['the leader has a wrong record of one of five founders', 'raft', 583003399, 5, 707403256],
+] as const)(
+  'no rule is violated if %s',
+  async (_, engine, seed, nodes, roundSeed) => {
+    const script = JSON.stringify({
+      seed,
+      nodes,
+      rounds: [{ kind: 'lostDisks', seed: roundSeed }],
+      faults: [],
+    });
+    const { result, explanation } = await deploySimulation({ deploys: true, engine }).parse(script).run();
+    expect(result.rule, explanation).toBeUndefined();
+  },
+  60_000,
+);
+
 it('a run fails if the check of its history does', async () => {
   const script = parseDeployScript(JSON.stringify({ seed: 1, nodes: 1, rounds: [], faults: [] }));
   const createWorkload = () => Object.assign(new KvWorkload(), { checkHistory: () => 'a read is stale' });
