@@ -67,17 +67,23 @@ export class LostDisks {
   async #replaceLeaderWithWrongRecord(): Promise<void> {
     const { nodes } = this.#cluster;
     const { founders, admitted, voters } = this.#checks;
+    const leader = this.#cluster.node(this.#cluster.leader()?.node.id);
+    if (founders.length < 5 || leader?.running === undefined) return;
+    const { assignments = [] } = leader.running.status().engine.membership;
+    const unassigned = founders.filter(
+      (id) => voters.includes(id) && assignments.every((each) => each.id !== id),
+    );
     const hasWrongRecord = ({ running }: RuntimeNode) =>
-      founders.some((id) => {
+      unassigned.some((id) => {
         const known = running?.members.incarnationOf(id);
         return known !== undefined && admitted.has(id) && known !== admitted.get(id);
       });
-    const leader = this.#cluster.node(this.#cluster.leader()?.node.id);
-    if (founders.length < 5 || leader === undefined || !hasWrongRecord(leader)) return;
+    if (!hasWrongRecord(leader)) return;
     const successor = nodes.find(
       (node) => voters.includes(node.id) && node.running?.leader === leader.id && !hasWrongRecord(node),
     );
     if (successor === undefined) return;
+    this.#cluster.world.reach('lost disks: leader with a wrong record');
     await leader.call(({ node }) => node.members.transferLeadership(successor.id)).catch(codeOf);
   }
 
