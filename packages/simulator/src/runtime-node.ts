@@ -448,11 +448,7 @@ export class RuntimeNode {
     this.crash();
     // A misconfigured node should stop with one of these two codes, because they tell the operator what is wrong.
     if (this.isMisconfigured && code === 'IDENTITY_MISMATCH') return world.reach('wrong options refused');
-    if (this.isMisconfigured && code === 'INCARNATION_LOST') {
-      const { disk } = this.machine;
-      disk.isRefusedForGood = disk.incarnations?.admitted === true;
-      return world.reach('empty disk refused');
-    }
+    if (this.isMisconfigured && code === 'INCARNATION_LOST') return world.reach('empty disk refused');
     // A join may fail, because the member that was asked may be unreachable. It must succeed after the faults.
     if (code === 'STATE_MACHINE_FAILED') world.fail('state machine contract', String(error));
     else if (rule === 'nodes start' && (isFull || code === 'JOIN_FAILED'))

@@ -250,8 +250,7 @@ export class LostDisks {
       node.peers = node.joins ? [] : [...new Set([node.id, contact.id, ...this.#checks.voters])];
     }
     // An empty disk may be refused if its id has had another one. So may that of a founder that was removed meanwhile.
-    const mayBeRefused = !hasData(node) && (this.#wiped.has(node) || this.#isFounder(node));
-    node.isMisconfigured = mayBeRefused || node.machine.disk.isRefusedForGood === true;
+    node.isMisconfigured = !hasData(node) && (this.#wiped.has(node) || this.#isFounder(node));
     node.isOff = false;
     this.#cluster.world.spawn(node.start());
   }
