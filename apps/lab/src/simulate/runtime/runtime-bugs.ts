@@ -175,7 +175,7 @@ const bugs: readonly PlantedBug[] = [
   }),
   inNode('refusal-believed', 'stops although it was admitted, because one peer has recorded another disk', {
     file: 'node/identity/admission.ts',
-    from: " && !this.#admitted ? 'lost'",
+    from: " && !this.ownsId ? 'lost'",
     to: " ? 'lost'",
   }),
   inRaft(
