@@ -60,7 +60,8 @@ describe('disk failures of a running node', () => {
     const { pid } = await cluster.status(full);
     await fs.writeFile(faultFile, `${full} ENOSPC write`);
     for (let count = 0; count < 5; count++) await putWithRetries(`during-${count}`);
-    expect(await cluster.leader()).not.toBe(full);
+    // The gateway polls the nodes, so it can name the old leader for a moment after the transfer.
+    expect(await cluster.leader(full)).not.toBe(full);
     expect((await cluster.status(full)).storage?.full).toBe(true);
     await fs.rm(faultFile);
     await waitFor('free space on the disk', async () => (await cluster.status(full)).storage?.full === false);
