@@ -207,6 +207,23 @@ describe.each(engineNames)('with %s', (engine) => {
     await nodes.until(() => nodes.node('d').status().connected.includes('c'));
     expect(incarnations.known('c')).toBe(nodes.storages.get('c')?.incarnations.own);
   });
+
+  it('a wrong record does not mark a new node that lists only one peer', async () => {
+    const { nodes } = await founded(engine);
+    await nodes.storages.get('b')?.incarnations.record('d', 'e'.repeat(32));
+    await nodes.ended(nodes.node('a').members.add('d', addressOf('d')));
+    // With two nodes in its `peers`, d could be one of two founders until it has found its cluster.
+    nodes.reaches = (_, to) => to !== 'd';
+    nodes.launch('d', 'peers', ['a', 'd']);
+    await nodes.pass(10);
+    await nodes.until(() => nodes.node('d').status().founders.includes('b'));
+    nodes.reaches = (from, to) => from === 'b' || to !== 'd';
+    await nodes.until(() => nodes.failures.get('d') === 'INCARNATION_LOST');
+    nodes.crash('b');
+    nodes.reaches = () => true;
+    nodes.launch('d', 'peers', ['a', 'd']);
+    await nodes.ready('d');
+  });
 });
 
 describe.each(engineNames)('a founder without an assignment, with %s,', (engine) => {
@@ -237,6 +254,22 @@ describe.each(engineNames)('a founder without an assignment, with %s,', (engine)
     nodes.launch('c', 'new', ['a', 'b', 'c']);
     await replace();
     nodes.crash('b');
+    expect(await nodes.write('c')).toBe(2);
+  });
+
+  it('is not assigned to a disk that has taken part only under another id', async () => {
+    const { nodes, members } = await foundWithout(['c'], ['a', 'b', 'c']);
+    await nodes.ended(members.promote('x'));
+    await nodes.ended(members.transferLeadership('x'));
+    // The disk that joins as y was once started as c, and only x has recorded that.
+    nodes.wipe('y');
+    const reused = nodes.storages.get('y') ?? expect.unreachable();
+    await nodes.storages.get('x')?.incarnations.record('c', reused.incarnations.own);
+    await nodes.join('y', 'x', 'learner');
+    await nodes.pass(1000);
+    await nodes.ended(members.transferLeadership('a'));
+    nodes.reaches = (...ends) => !ends.includes('c') || !ends.includes('x');
+    nodes.launch('c', 'new', ['a', 'b', 'c']);
     expect(await nodes.write('c')).toBe(2);
   });
 

@@ -73,7 +73,11 @@ export class Assigner {
     const { driver, incarnations, writeCounts } = this.#deps;
     if (id === incarnations.identity.id || !incarnations.identity.founders.includes(id)) return true;
     // Only admitted nodes report their writes and acknowledge entries.
-    const hasAcknowledged = driver.status().peers.some((peer) => peer.id === id && peer.matchIndex > 0);
-    return hasAcknowledged || writeCounts.of(id).writes > 0;
+    const { peers, membership } = driver.status();
+    if (peers.some((peer) => peer.id === id && peer.matchIndex > 0)) return true;
+    // Counts are kept by incarnation, so a directory that was reused under another id has reported its count as that id.
+    const recorded = incarnations.known(id);
+    const isReused = membership.assignments?.some(({ incarnation }) => incarnation === recorded);
+    return !isReused && writeCounts.of(id).writes > 0;
   }
 }
