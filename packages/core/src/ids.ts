@@ -78,6 +78,14 @@ export function isIncarnation(value: unknown): value is Incarnation {
   return typeof value === 'string' && incarnationPattern.test(value);
 }
 
+/**
+ * Returns the first half of an {@link Incarnation}, for messages and file names. Clients can read those, and must not
+ * learn a whole incarnation, because the checksums of a log are salted with it.
+ */
+export function abbreviateIncarnation(incarnation: Incarnation): string {
+  return incarnation.slice(0, 16);
+}
+
 /** Checks an {@link Incarnation}, or throws an {@link InvalidArgumentError}. */
 export function parseIncarnation(value: unknown): Incarnation {
   if (isIncarnation(value)) return value;

@@ -274,8 +274,8 @@ describe('files of another storage or release', () => {
     disk.damage(segment, bytes);
     expect(await rejectionOf(openOn(disk))).toMatchObject({
       file: segment,
-      expected: `segment 1 of storage ${incarnation} from batch 1`,
-      found: `segment 1 of storage ${'ee'.repeat(16)} from batch 1`,
+      expected: `segment 1 of storage ${incarnation.slice(0, 16)} from batch 1`,
+      found: `segment 1 of storage ${'ee'.repeat(8)} from batch 1`,
     });
   });
 

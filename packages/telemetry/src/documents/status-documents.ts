@@ -100,7 +100,7 @@ export interface NodeStatusDocument {
   readonly certificates: readonly CertificateDocument[];
   /** Addresses of the node; empty if it has none. */
   readonly addresses: { readonly peer: string; readonly client: string };
-  /** The consensus engine; absent until the storage is open. Its membership leaves out `assignments`. */
+  /** The consensus engine; absent until the storage is open. Its memberships leave out `assignments`. */
   readonly engine?: EngineStatus;
   /** Counters of the runtime. */
   readonly replica?: Readonly<Record<string, unknown>>;

@@ -9,7 +9,7 @@
  */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import type { Incarnation, NodeId } from '@synod/core';
+import type { NodeId } from '@synod/core';
 import { ownerOnly, retryWhileInUse } from '@synod/node/internal';
 
 /** Where and how much a node records. */
@@ -23,10 +23,13 @@ export interface RecordOptions {
 /** The options with their defaults applied. Files from earlier runs count towards `bytesMax`. */
 export type RecordingPolicy = RecordOptions & { readonly bytesMax: number };
 
-/** The node that a recording belongs to, and the random id (`incarnation`) of its data directory. */
+/**
+ * The node that a recording belongs to, and the random id (`incarnation`) of its data directory. That id is abbreviated,
+ * because it is part of the file names, which appear in events about failed writes.
+ */
 export interface RecordingOwner {
   readonly node: NodeId;
-  readonly incarnation: Incarnation;
+  readonly incarnation: string;
 }
 
 /** A file of the ring. */
@@ -36,8 +39,8 @@ export interface RecordingFile {
   readonly run: number;
   /** Number of the file within its run. */
   readonly part: number;
-  /** Random id of the data directory that the node used. */
-  readonly incarnation: Incarnation | undefined;
+  /** Abbreviated id of the data directory that the node used. */
+  readonly incarnation: string | undefined;
   bytes: number;
   /** Time of the last write, by `Date.now()`. */
   writtenMs: number;
