@@ -75,9 +75,15 @@ describe.each(engineNames)('%s', (engine) => {
         for (const id of wiped) nodes.launch(id, way, [...wiped, ...running]);
         await nodes.pass(1500);
         nodes.reaches = () => true;
-        await nodes.until(() => wiped.every((id) => nodes.failures.has(id) || nodes.isAdmitted(id)));
-        expect(wiped.filter((id) => nodes.isAdmitted(id))).toEqual([]);
-        expect(nodes.failures).toEqual(new Map(wiped.map((id) => [id, 'INCARNATION_LOST'])));
+        const expectRefusals = async () => {
+          await nodes.until(() => wiped.every((id) => nodes.failures.has(id) || nodes.isAdmitted(id)));
+          expect(wiped.filter((id) => nodes.isAdmitted(id))).toEqual([]);
+          expect(nodes.failures).toEqual(new Map(wiped.map((id) => [id, 'INCARNATION_LOST'])));
+        };
+        await expectRefusals();
+        // A supervisor starts the failed nodes again.
+        for (const id of wiped) nodes.launch(id, way, [...wiped, ...running]);
+        await expectRefusals();
       });
     });
   });
