@@ -7,6 +7,7 @@
 
 import { ByteReader, type Bytes, ByteWriter, DecodeError, type LogIndex, type Term } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
+import { readSavedRule, type SavedRule, writeSavedRule } from '../saved-rule.js';
 import type { SlotRange } from './slot-ranges.js';
 
 /** Votes in one ballot for values that were first proposed in earlier ballots. */
@@ -15,7 +16,7 @@ export interface VotesAgain extends SlotRange {
 }
 
 /** The durable record that is stored beside the entries. */
-export interface HardState {
+export interface HardState extends SavedRule {
   /** Highest ballot that this node has promised or has voted in. */
   readonly promised: Term;
   /** All slots up to this one are decided, and their values are in the stored entries or the snapshot. */
@@ -57,6 +58,7 @@ export function encodeHardState(state: HardState): Bytes {
     writer.varint(through - from);
     writer.varint(ballot);
   }
+  writeSavedRule(writer, state);
   return writer.copy();
 }
 
@@ -64,8 +66,8 @@ export function encodeHardState(state: HardState): Bytes {
  * Decodes the `hardState` of a durable write, for tools and checks that inspect a node's promise and votes.
  *
  * @param bytes - The `hardState` of a write or of a recovered state.
- * @returns The promised ballot, the decided index, the start number, and the votes for values that were first proposed
- * in an earlier ballot.
+ * @returns The promised ballot, the decided index, the start number, the votes for values that were first proposed
+ * in an earlier ballot, and the fingerprint of the quorum rule.
  * @throws DecodeError when the bytes are not a hard state of a known version.
  */
 export function decodeHardState(bytes: Uint8Array): HardState {
@@ -90,6 +92,7 @@ export function decodeHardState(bytes: Uint8Array): HardState {
     const through = from + reader.varint();
     votesAgain.push({ from, through, ballot: reader.varint() });
   }
+  const rule = readSavedRule(reader);
   reader.end();
-  return { promised, decided, startNumber, votesAgain };
+  return { promised, decided, startNumber, votesAgain, ...rule };
 }

@@ -17,8 +17,9 @@ export interface MultiPaxosLimits extends SharedLimits {
   /** Maximum number of proposed slots that are not decided yet; further commands wait. Default 10 000. */
   readonly windowSlotsMax?: number | undefined;
   /**
-   * The quorum rule. It must be the same on every node of the group and can never change. A membership change that does
-   * not fit the rule is refused. Default: majorities in both phases.
+   * The quorum rule. It must be the same on every node of the group, which is not checked. It can never change: a
+   * restart with another rule is refused, and so is a membership change that does not fit the rule.
+   * Default: majorities in both phases.
    */
   readonly quorums?: QuorumRule | undefined;
 }

@@ -14,6 +14,7 @@ import {
 } from '@synod/core/engine-parts';
 import { parseObject } from '@synod/core/toolkit';
 import { isBallot } from '../ballot.js';
+import { readSavedRule, type SavedRule, writeSavedRule } from '../saved-rule.js';
 import type { SingleDecreeMessage, SingleDecreeVote } from './messages.js';
 
 /** Wire numbers of the message types. Never reused. */
@@ -100,7 +101,7 @@ function checkedBallot(number: number): Term {
 }
 
 /** The durable record of a single-decree Paxos node. */
-export interface SingleDecreeRecord {
+export interface SingleDecreeRecord extends SavedRule {
   /** Highest ballot promised, including this node's own ballots; 0 for none. */
   readonly promised: Term;
   /** The last vote. */
@@ -112,13 +113,15 @@ export interface SingleDecreeRecord {
 const formatVersion = 1;
 
 /** Encodes a record. */
-export function encodeSingleDecreeRecord({ promised, vote, decided }: SingleDecreeRecord): Bytes {
+export function encodeSingleDecreeRecord(record: SingleDecreeRecord): Bytes {
+  const { promised, vote, decided } = record;
   const writer = new ByteWriter(64);
   writer.u8(formatVersion);
   writer.varint(promised);
   writeVote(writer, vote);
   writer.boolean(decided !== undefined);
   if (decided !== undefined) writer.bytes(decided);
+  writeSavedRule(writer, record);
   return writer.copy();
 }
 
@@ -140,6 +143,7 @@ export function decodeSingleDecreeRecord(bytes: Uint8Array): SingleDecreeRecord 
   const promised = reader.varint();
   const vote = readVote(reader);
   const decided = reader.boolean() ? reader.bytes() : undefined;
+  const rule = readSavedRule(reader);
   reader.end();
-  return { promised, vote, decided };
+  return { promised, vote, decided, ...rule };
 }
