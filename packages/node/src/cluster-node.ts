@@ -162,8 +162,15 @@ export interface ClusterNode<Result> {
    * nothing more is applied here, so calls wait; the node still votes, stores entries and acknowledges them. The call
    * has no effect with Multi-Paxos. It also has no effect on a leader, so transfer the leadership first. A pending
    * request is dropped when this node becomes leader or is closed.
+   *
+   * The nodes compare their states first, because the leader's state could be the wrong one. If the state machine has no
+   * `digest()`, only a node that has diverged waits for a comparison, which is one of the commands.
+   *
+   * @returns Resolves when the snapshot has been requested.
+   * @throws `NotReadyError` after 1.5 seconds, unless a majority has confirmed the leader's state, or all voters have been
+   * compared and no majority agrees. Its message says what to do.
    */
-  requestSnapshot(): void;
+  requestSnapshot(): Promise<void>;
 
   /** Returns the state of this node. */
   status(): NodeStatus;

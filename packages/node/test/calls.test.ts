@@ -1,6 +1,6 @@
 import { createMembership, encodeUtf8, type Refusal, type RefusalCode } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { add } from './counter.js';
+import { add, Counter } from './counter.js';
 import { settled } from './scripted-engine.js';
 import { openSolo, stateOf } from './single-node.js';
 
@@ -378,9 +378,12 @@ describe('the leader', () => {
 });
 
 describe('requestSnapshot()', () => {
-  it('is passed to the engine immediately', async () => {
-    const { node, engine } = await openSilent();
-    node.requestSnapshot();
+  it('is passed to the engine immediately if the state machine has no digest', async () => {
+    const { node, engine } = await openSolo({
+      actsAlone: false,
+      counter: Object.assign(new Counter(), { digest: undefined }),
+    });
+    await node.requestSnapshot();
     expect(engine.inputsOf('requestSnapshot')).toHaveLength(1);
   });
 });

@@ -16,7 +16,7 @@ async function transferTimes(leadsAt: (second: number) => boolean): Promise<numb
     engine.emit({
       events: [{ type: 'leaderChanged', term: 1, leader: leadsAt(second) ? 'n1' : 'n2' }],
     });
-    node.requestSnapshot(); // Any input makes the node take the effects.
+    node.forceSnapshotRequest(); // Any input makes the node take the effects.
     await settled();
     clock.advance(1000);
     if (engine.inputsOf('transferLeadership').length > times.length) times.push(second);

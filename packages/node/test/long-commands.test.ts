@@ -34,7 +34,7 @@ it('reads, snapshots and later commands wait for the last step, while the event 
   const next = node.propose(add(2));
   await expect.poll(() => control.steps).toBeGreaterThan(2);
   const read = node.readBounded(() => counter.total, { stalenessMsMax: Number.POSITIVE_INFINITY });
-  node.requestSnapshot();
+  node.forceSnapshotRequest();
   expect(await stateOf(Promise.race([long, next, read]))).toBe('pending');
   expect([node.status().applied, snapshot.mock.calls]).toEqual([undefined, []]);
   control.isHeld = false;

@@ -39,7 +39,7 @@ async function startCluster(engine: (typeof engineNames)[number], settings: Test
 
 describe.each(engineNames)('with %s', (engine) => {
   it('a replica with a wrong snapshot still refuses calls after a restart', async () => {
-    const { member, restart, pass, write, read, follower } = await startCluster(engine, {
+    const { nodes, member, restart, pass, write, read, follower } = await startCluster(engine, {
       snapshotEntries: 1,
     });
     member(follower).counter.total = 77;
@@ -52,7 +52,7 @@ describe.each(engineNames)('with %s', (engine) => {
     }
     expect(member(follower).node.divergence?.message).toContain(`synod member replace ${follower}`);
     if (engine === 'paxos') return;
-    member(follower).node.requestSnapshot();
+    await nodes.ended(member(follower).node.requestSnapshot());
     await pass(2);
     await restart(follower);
     expect(member(follower).node.divergence).toBeUndefined();

@@ -83,9 +83,10 @@ describe('three raft replicas in one process', () => {
     const damaged = cluster.member(cluster.ids.find((id) => id !== leader.id) ?? '');
     await eventually(() => damaged.counter.total === 5);
     damaged.counter.total = 99;
-    damaged.node.requestSnapshot();
+    await damaged.node.requestSnapshot();
     await leader.node.propose(add(6));
     await eventually(() => damaged.node.metrics().snapshotsReceived === 1);
+    await eventually(() => damaged.node.divergence === undefined);
     expect(await damaged.node.read(() => damaged.counter.total)).toBe(11);
     expect(leader.node.metrics()).toMatchObject({ snapshotsSaved: 1, snapshotsSent: 1 });
     await leader.node.propose(add(7));
@@ -100,7 +101,7 @@ describe('three raft replicas in one process', () => {
     const damaged = cluster.member(cluster.ids.find((id) => id !== leader.id) ?? '');
     await eventually(() => damaged.counter.total === 5);
     damaged.counter.total = 99;
-    damaged.node.requestSnapshot();
+    await damaged.node.requestSnapshot();
     await eventually(() => damaged.counter.total === 5);
     expect(leader.node.status().engine.lastIndex).toBe(index + 1);
   });

@@ -64,6 +64,7 @@ export function addResyncCommand(program: Command): void {
       `
 Use this for a node whose status says that its state differs from the others. --endpoint is the address of that node, not of
 the gateway. The node continues to vote meanwhile. Raft only: with Multi-Paxos, restart the node instead, or replace it.
+The node refuses while a voter has not been compared and no majority has confirmed the leader's state.
 
 Example:
   $ synod resync --endpoint http://127.0.0.1:8703`,

@@ -1,0 +1,84 @@
+/**
+ * Replaces the state of a follower with a snapshot from the leader, on an operator's request.
+ *
+ * Without a majority that agrees, a correct follower counts as diverged if the leader's state is the wrong one. A voter
+ * that has not been compared could still decide this, but only as long as the follower has its state. So the request
+ * needs a new comparison in which a majority confirms the leader's state, or in which all voters take part.
+ */
+
+import { type Clock, type LogIndex, type NodeId, votersOf } from '@synod/core';
+import type { Retries } from '../calls/retries.js';
+import { NotReadyError } from '../contracts/errors.js';
+import type { LocalCalls } from '../loop/local-calls.js';
+import type { AppliedState } from '../shared-parts/applied-state.js';
+import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import type { Lifecycle } from '../shared-parts/lifecycle.js';
+import { type Comparison, majorityDigest, type StateCheck } from './state-check.js';
+
+interface Dependencies {
+  readonly lifecycle: Lifecycle;
+  readonly driver: EngineDriver;
+  readonly applied: AppliedState;
+  readonly calls: LocalCalls;
+  readonly stateCheck: StateCheck;
+}
+
+/** Time limit for the comparison, in milliseconds. A gateway waits two seconds for the answer. */
+const waitMsMax = 1500;
+
+/** Time between two requests for a comparison, in milliseconds. */
+const pauseMs = 100;
+
+const notCompared = 'the nodes have not compared their current states yet: try again';
+
+/**
+ * Has the states compared, and then asks the engine for a snapshot from the leader.
+ *
+ * @throws NotReadyError when no comparison allows that within the time limit.
+ */
+export async function resync(deps: Dependencies, clock: Clock, retries: Retries): Promise<void> {
+  const { lifecycle, driver, applied, calls, stateCheck } = deps;
+  // Equal commands cannot confirm a state, so there is no reason to wait for them unless they have differed.
+  const mustCompare = stateCheck.comparesStates || applied.divergence !== undefined;
+  // A comparison must cover all that is committed. After a restart, the node may not know yet how much that is.
+  const indexMin = Math.max(driver.status().commitIndex, applied.divergence?.index ?? 0);
+  const endMs = clock.now() + waitMsMax;
+  for (; lifecycle.isRunning; await retries.pause(pauseMs)) {
+    const obstacle = mustCompare ? findObstacle(stateCheck.comparison, indexMin, driver) : undefined;
+    if (obstacle === undefined) return driver.step({ type: 'requestSnapshot' });
+    if (clock.now() >= endMs) throw new NotReadyError(`the state was not replaced, because ${obstacle}`);
+    stateCheck.requestComparison();
+  }
+  throw calls.refusal();
+}
+
+/** Returns why the leader's state must not replace that of this node, and what to do; `undefined` if it may. */
+function findObstacle(
+  comparison: Comparison | undefined,
+  indexMin: LogIndex,
+  { leader, isLeader, members }: EngineDriver,
+): string | undefined {
+  if (leader === undefined || isLeader)
+    return 'no other node is the leader: check that a majority of the voters is running, and try again';
+  if (comparison === undefined) return notCompared;
+  const { index, digests } = comparison;
+  const voters = votersOf(members.membership);
+  const missing = voters.filter((voter) => !digests.has(voter));
+  const ofMajority = majorityDigest(digests, voters);
+  if (ofMajority === undefined && missing.length > 0) return describeMissing(missing, leader);
+  if (index < indexMin || !digests.has(leader)) return notCompared;
+  if (ofMajority !== undefined && ofMajority !== digests.get(leader))
+    return `the state of the leader ${leader} differs from that of the majority: try again when another node is leader`;
+  return undefined;
+}
+
+function describeMissing(missing: readonly NodeId[], leader: NodeId): string {
+  const [voters, each] =
+    missing.length === 1
+      ? [`voter ${missing[0]} has`, 'that voter']
+      : [`voters ${missing.join(', ')} have`, 'each of them'];
+  return (
+    `${voters} not been compared, and no majority has confirmed the state of the leader ${leader}: ` +
+    `start ${each}, or remove it if it is lost for good ("synod member remove"). Then try again`
+  );
+}
