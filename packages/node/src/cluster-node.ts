@@ -164,7 +164,8 @@ export interface ClusterNode<Result> {
    * request is dropped when this node becomes leader or is closed.
    *
    * The nodes compare their states first, because the leader's state could be the wrong one. If the state machine has no
-   * `digest()`, only a node that has diverged waits for a comparison, which is one of the commands.
+   * `digest()`, only a node that has diverged waits for a comparison, which then covers the commands. A voter that
+   * has restored a snapshot can be missing from such comparisons for up to 4096 entries.
    *
    * @returns Resolves when the snapshot has been requested.
    * @throws `NotReadyError` after 1.5 seconds, unless a majority has confirmed the leader's state, or all voters have been

@@ -7,13 +7,13 @@
  */
 
 import { type Clock, type LogIndex, type NodeId, votersOf } from '@synod/core';
+import { type Comparison, majorityDigest, type StateCheck } from '../applying/state-check.js';
 import type { Retries } from '../calls/retries.js';
 import { NotReadyError } from '../contracts/errors.js';
-import type { LocalCalls } from '../loop/local-calls.js';
 import type { AppliedState } from '../shared-parts/applied-state.js';
 import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { Lifecycle } from '../shared-parts/lifecycle.js';
-import { type Comparison, majorityDigest, type StateCheck } from './state-check.js';
+import type { LocalCalls } from './local-calls.js';
 
 interface Dependencies {
   readonly lifecycle: Lifecycle;
@@ -56,16 +56,19 @@ export async function resync(deps: Dependencies, clock: Clock, retries: Retries)
 function findObstacle(
   comparison: Comparison | undefined,
   indexMin: LogIndex,
-  { leader, isLeader, members }: EngineDriver,
+  driver: EngineDriver,
 ): string | undefined {
-  if (leader === undefined || isLeader)
+  const { id } = driver.status();
+  const { leader, members } = driver;
+  if (leader === undefined || leader === id)
     return 'no other node is the leader: check that a majority of the voters is running, and try again';
   if (comparison === undefined) return notCompared;
   const { index, digests } = comparison;
   const voters = votersOf(members.membership);
   const missing = voters.filter((voter) => !digests.has(voter));
   const ofMajority = majorityDigest(digests, voters);
-  if (ofMajority === undefined && missing.length > 0) return describeMissing(missing, leader);
+  if (ofMajority === undefined && missing.length > 0)
+    return missing.includes(id) ? notCompared : describeMissing(missing, leader);
   if (index < indexMin || !digests.has(leader)) return notCompared;
   if (ofMajority !== undefined && ofMajority !== digests.get(leader))
     return `the state of the leader ${leader} differs from that of the majority: try again when another node is leader`;
