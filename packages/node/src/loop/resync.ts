@@ -82,6 +82,6 @@ function describeMissing(missing: readonly NodeId[], leader: NodeId): string {
       : [`voters ${missing.join(', ')} have`, 'each of them'];
   return (
     `${voters} not been compared, and no majority has confirmed the state of the leader ${leader}: ` +
-    `start ${each}, or remove it if it is lost for good ("synod member remove"). Then try again`
+    `start ${each}, or remove it if it is lost for good ("synod member remove ${missing[0]}"). Then try again`
   );
 }
