@@ -1,11 +1,12 @@
 /** The guide "Move to etcd", with its example and a real etcd. */
 import * as fs from 'node:fs/promises';
 import { join } from 'node:path';
-import { connect, embed } from '@synod/etcd-server';
+import { connect, embed, type Lock } from '@synod/etcd-server';
 import {
   cleanUp,
   reserveAddress,
   reservePorts,
+  runCommand,
   Subprocess,
   temporaryDirectory,
   waitFor,
@@ -111,6 +112,64 @@ test('a running application moves by one command and a change from embed to conn
     'the store is frozen',
   );
 });
+
+test('a failed move is repeated after a crash of etcd, and after a return to the store', async () => {
+  const { data, port, source } = await cluster();
+  const etcd = `http://${await reserveAddress()}`;
+  const flags = [`--data-dir=${join(data, 'etcd')}`, `--listen-peer-urls=http://${await reserveAddress()}`];
+  const open = () => embed({ id: 'n1', directory: join(data, 'n1'), serve: { port, operatorToken: token } });
+  const move = () => runSynod(['export', etcd, '--freeze', ...source]);
+  // The second key gets a transaction of its own, which this etcd refuses.
+  const failing = await startRealEtcd(etcd, [...flags, '--max-request-bytes=10000']);
+  {
+    await using store = await open();
+    await store.client.keys('').put('deleted', 1);
+    await store.client.keys('').put('large', 'x'.repeat(1_100_000));
+    expect(await move()).toMatchObject({ code: 1, stdout: expect.stringContaining('freezing') });
+  }
+  await failing.stop('SIGKILL');
+  await startRealEtcd(etcd, flags);
+  await using store = await open();
+  const keys = store.client.keys('');
+  await expect(keys.put('refused', 1, { timeoutMs: 1000 })).rejects.toMatchObject({ effect: 'none' });
+
+  expect(await runSynod(['export', '--unfreeze', ...source])).toMatchObject({ code: 0 });
+  await keys.delete('deleted');
+  await keys.put('later', 1);
+  const lock = await store.client.lock('job', { ttlMs: 3000 });
+  expect(await move()).toMatchObject({ code: 2, stderr: expect.stringContaining('already has keys') });
+  await runCommand('etcdctl', '--endpoints', etcd, '--command-timeout=30s', 'del', '', '--from-key');
+  expect(await move()).toMatchObject({ code: 0 });
+  await expectToFollow(lock, etcd, ['large', 'later']);
+});
+
+test('a store moves through a file, although etcd crashes after its first start', async () => {
+  const { data, port, source } = await cluster();
+  const [etcd, peer] = [`http://${await reserveAddress()}`, `http://${await reserveAddress()}`];
+  const [file, directory] = [join(data, 'snapshot.db'), `--data-dir=${join(data, 'etcd')}`];
+  const serve = { port, operatorToken: token };
+  await using store = await embed({ id: 'n1', directory: join(data, 'n1'), serve });
+  await store.client.keys('').put('kept', 1);
+  const lock = await store.client.lock('job', { ttlMs: 3000 });
+  expect(await runSynod(['export', file, '--freeze', ...source])).toMatchObject({ code: 0 });
+  await runCommand('etcdctl', 'snapshot', 'restore', file, directory);
+  const start = () => startRealEtcd(etcd, [directory, `--listen-peer-urls=${peer}`]);
+  await (await start()).stop('SIGKILL');
+  await start();
+  await expectToFollow(lock, etcd, ['kept']);
+});
+
+/** Checks that etcd grants the lock `job` only after its holder in the store has lost it, and then has these keys. */
+async function expectToFollow(old: Lock, etcd: string, expected: readonly string[]): Promise<void> {
+  await using client = connect(etcd);
+  const next = await client.lock('job', { timeoutMs: 60_000 });
+  expect(old.signal.aborted).toBe(true);
+  expect(next.token).toBeGreaterThan(old.token);
+  await next.release();
+  const keys = [];
+  for await (const { key } of client.keys('').list()) keys.push(key);
+  expect(keys).toEqual(expected);
+}
 
 test.runIf(process.env.SYNOD_LONG)(
   'a stopped store moves only from the disks of a majority, and a frozen one can be used again (needs --long)',

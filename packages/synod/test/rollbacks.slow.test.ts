@@ -22,6 +22,10 @@ it.concurrent('three servers become one only when two of them run with that list
   await closeAll([n2]);
   await n1.write('one');
   expect(await n1.read()).toEqual(['one', 'three']);
+  // A release that sets no peers can follow now.
+  await closeAll([n1]);
+  const alone = await site.start('data', 'n1', {});
+  expect(await alone.read()).toEqual(['one', 'three']);
 });
 
 it.concurrent(
