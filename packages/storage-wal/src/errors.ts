@@ -8,9 +8,9 @@ import { describeThrown } from '@synod/core/toolkit';
 /** What to do about a damaged storage that does not open. */
 export const corruptAdvice =
   'copy the directory first, because the damaged files are deleted after a recovery. If this is the only member, or no ' +
-  'majority of the voters is intact, see what this disk still has ("synod recover-quorum --data DIR"), or restore a backup ' +
-  '("synod restore FILE --data NEW_DIR"). If a majority is intact, remove this member from the cluster and add it again ' +
-  'under a new id with an empty directory, which loses nothing';
+  'majority of the voters is intact, compare what each disk still has ("synod recover-quorum --data DIR"), or restore a backup ' +
+  '("synod restore FILE --data NEW_DIR"). If a majority is intact, replace this member with a node that has ' +
+  'a new id and an empty directory, which loses nothing';
 
 /** Location and description of damaged data. */
 export interface Corruption {
@@ -100,8 +100,8 @@ export class StorageLostError extends SynodError {
     super({
       code: 'STORAGE_LOST',
       message:
-        `${directory} was changed while the node was running: ${what}. If the original files still exist, put them ` +
-        'back and restart the node; never use an older copy. Otherwise replace the node ("synod member replace OLD NEW"), or ' +
+        `${directory} was changed while the node was running: ${what}. If the files were only renamed, rename them ` +
+        'back before the node restarts; a copy can lack writes. Otherwise replace the node ("synod member replace OLD NEW"), or ' +
         'restore a backup ("synod restore FILE --data DIR") if it was the only member',
       effect: 'unknown',
     });

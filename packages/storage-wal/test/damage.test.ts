@@ -129,7 +129,7 @@ describe('damage to acknowledged data', () => {
     expect(String(error)).toMatch(
       /wal\/00000001\.log is damaged at offset \d+: expected batch 2, which was acknowledged, found a frame with an invalid payload, followed by a valid frame at \d+\. This node may have lost votes/,
     );
-    expect(String(error)).toContain('add it again under a new id');
+    expect(String(error)).toContain('replace this member with a node that has a new id');
   });
 
   it('is detected if a length field exceeds the end of the file', async () => {

@@ -191,7 +191,7 @@ describe('inspectWal', () => {
       { kind: 'corruption', file: segment, offset: second },
       { kind: 'corruption', file: segment, offset: fourth },
     ]);
-    expect(findings[0]?.advice).toContain('add it again under a new id with an empty directory');
+    expect(findings[0]?.advice).toContain('a node that has a new id and an empty directory');
     // The log is reported in its state before the damage.
     expect(log.entries?.last.index).toBe(1);
   });

@@ -21,7 +21,7 @@ interface DumpFlags extends VerifyFlags {
 const clearMarkRisk = `If the mark is right, the node has forgotten votes and writes that it had acknowledged. Without the mark, the cluster
 can lose acknowledged writes, and hand out revisions and fencing tokens again. Clear it only if the directory is the
 node's newest, and the newer data that a peer has seen came from a copy that you do not want. That peer stays refused,
-and must be replaced. While a majority runs, replace the marked node instead: that has no risk.`;
+and must be replaced. While a majority runs, replace the marked node instead.`;
 
 /** Adds the command. */
 export function addWalCommand(program: Command): void {

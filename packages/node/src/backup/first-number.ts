@@ -25,7 +25,7 @@ export function firstNumberAfter(index: LogIndex, createdMs = 0): number {
   const clock = `the clock of this machine shows ${new Date().toISOString()}`;
   if (first <= index || first >= 2 ** 52)
     throw new InvalidArgumentError(
-      `${clock}, which gives the new epoch no number between ${index} and 2^52: correct the clock, or keep the revisions if they were raised by hand`,
+      `${clock}, which gives the new epoch no number between ${index} and 2^52: correct the clock`,
     );
   if (Date.now() < createdMs)
     emitWarning(

@@ -75,12 +75,8 @@ function adviceOnIdentity(
   if (option === 'cluster')
     return (
       `${spell('cluster')} is ${given}, but ${directory} belongs to cluster ${recorded}: ${restore('cluster')}, ` +
-      `or set ${spell('directory')} to the directory of a node of ${given}, or to an empty directory to join it`
+      `or set ${spell('directory')} to the directory of a node of ${given}`
     );
   if (option !== 'engine') return undefined;
-  return (
-    `${spell('engine')} is ${given}, but ${recorded} wrote the log in ${directory}: ${restore('engine')}. To change ` +
-    `the engine, write the state to a file with "synod backup FILE" and create a new cluster from it with "synod restore ` +
-    `FILE --data DIR --engine ${given}"`
-  );
+  return `${spell('engine')} is ${given}, but ${recorded} wrote the log in ${directory}: ${restore('engine')}. A cluster cannot change its engine`;
 }
