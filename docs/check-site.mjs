@@ -1,7 +1,8 @@
 // Checks the built site: every link within it has a target, headings included, typical searches find the right guide,
-// the name of a main export finds its page, the usual names of an algorithm lead to it, the licenses of libraries are
-// served, and all files together stay small enough to host and to clone. VitePress itself refuses links to missing pages,
-// but not to missing headings.
+// the name of a main export finds its page, the usual names of an algorithm lead to it, the licenses of Synod and of
+// libraries are served, the API reference has the guides' font and links, a variant of a union begins with `type`, and all
+// files together stay small enough to host and to clone. VitePress itself refuses links to missing pages, but not to
+// missing headings. What needs a browser is in apps/dashboard/test/site.test.ts.
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -91,6 +92,7 @@ const pages = new Map(
 );
 const problems = [...pages].flatMap(([url, { links }]) => links.flatMap((link) => brokenLink(url, link)));
 problems.push(...failedSearches(), ...unlistedAlgorithms(), ...missingNotices());
+problems.push(...missingLicense(), ...missingFont(), ...missingHeaderLinks(), ...lateDiscriminants());
 
 const bytes = files.reduce((sum, file) => sum + statSync(file).size, 0);
 const megabytes = (bytes / 1024 / 1024).toFixed(1);
@@ -146,7 +148,7 @@ function failedSearches() {
 }
 
 function unlistedAlgorithms() {
-  const rows = readFileSync(path.join(site, 'api/index.html'), 'utf8').match(/<tr>.*?<\/tr>/gs) ?? [];
+  const rows = read('api/index.html').match(/<tr>.*?<\/tr>/gs) ?? [];
   return algorithms.flatMap(([exported, , [name]]) => {
     if (rows.some((row) => row.includes(name) && row.includes(`>${exported}</a>`))) return [];
     return [`api-index.md must have a row with "${name}" and a link to ${exported}`];
@@ -158,13 +160,56 @@ function missingNotices() {
   if (!existsSync(file)) return [`the site has no ${noticesFile}`];
   const sections = readFileSync(file, 'utf8').split(/^## /m);
   const hasNotice = (name) => sections.some((text) => text.startsWith(`${name} `) && /copyright/i.test(text));
-  const hasLink = (page) => readFileSync(path.join(site, page), 'utf8').includes(`/${noticesFile}"`);
+  const hasLink = (page) => read(page).includes(`/${noticesFile}"`);
   const unnamed = libraries.filter((name) => !hasNotice(name));
   const unlinked = ['index.html', 'playground.html', 'api/index.html'].filter((page) => !hasLink(page));
   return [
     ...unnamed.map((name) => `${noticesFile} must have the license of ${name}`),
     ...unlinked.map((page) => `${page} must have a link to ${noticesFile}`),
   ];
+}
+
+function missingLicense() {
+  const hasLink = (page) => read(page).includes('/license.txt">MIT License</a>');
+  const examples = ['index.html', 'playground.html', 'guide/getting-started.html', 'api/index.html'];
+  const unlinked = examples.filter((page) => !hasLink(page));
+  const isServed =
+    existsSync(path.join(site, 'license.txt')) && read('license.txt').startsWith('MIT License');
+  return [
+    ...(isServed ? [] : ["license.txt must have Synod's MIT License"]),
+    ...unlinked.map((page) => `${page} must name the MIT License, with a link to license.txt`),
+  ];
+}
+
+function missingFont() {
+  const styles = read('api/assets/custom.css');
+  const fonts = [...styles.matchAll(/url\("([^"]+\.woff2)"\)/g)].map(([, name]) => `api/assets/${name}`);
+  const isServed = fonts.length > 0 && fonts.every((font) => existsSync(path.join(site, font)));
+  const isUsed =
+    /--vp-font-family-base: 'Inter'/.test(styles) && styles.includes('var(--vp-font-family-base)');
+  return isServed && isUsed ? [] : ["the API reference must serve and use the guides' font, Inter"];
+}
+
+function missingHeaderLinks() {
+  const textsOf = (page, header) =>
+    header
+      .exec(read(page))[0]
+      .match(/(?<=>)\w[^<]*/g)
+      .join(', ');
+  const inGuides = textsOf('index.html', /<a class="[^"]*VPNavBarMenuLink.*?<\/nav>/s);
+  const inReference = textsOf('api/index.html', /<div id="tsd-toolbar-links">.*?<\/div>/s);
+  return inReference === inGuides ? [] : [`the API's header must have ${inGuides}, but has ${inReference}`];
+}
+
+/** Finds signatures in which a property `type` with a literal value follows another property. */
+function lateDiscriminants() {
+  const isLate = (file) => /;\s*type: "/.test(decoded(readFileSync(file, 'utf8').replace(/<[^>]*>/g, '')));
+  const aliases = files.filter((file) => /^\/api\/.*\/types\//.test(urlOf(file)));
+  return aliases.filter(isLate).map((file) => `${urlOf(file)}: each variant must begin with "type"`);
+}
+
+function read(file) {
+  return readFileSync(path.join(site, file), 'utf8');
 }
 
 function decoded(attribute) {

@@ -1,27 +1,13 @@
 import { defineConfig } from 'vitepress';
 // biome-ignore lint/correctness/useImportExtensions: the file has this extension
 import { anchorOf } from '../../.config/markdown.mjs';
-import { dark, light, logo, repository } from '../brand.js';
+import { codeThemes, colours, footer, headerLinks, logo } from '../brand.js';
 import { writePackagePages } from '../package-pages.js';
 import { translateLinks, translateTagline, wrapPremiseLinks } from './links.js';
-import { notices, noticesFile } from './notices.js';
+import { notices } from './notices.js';
 import { copyReference, referenceInSearch } from './reference.js';
 import { search } from './search.js';
 import { page, sidebar } from './sidebar.js';
-
-const styles = `
-html:root {
-  --vp-c-brand-1: ${light};
-  --vp-c-brand-2: color-mix(in srgb, ${light} 85%, black);
-  --vp-c-brand-3: ${light};
-  --vp-c-brand-soft: color-mix(in srgb, var(--vp-c-brand-1) 14%, transparent);
-  --vp-code-lang-color: var(--vp-c-text-2);
-}
-html:root.dark {
-  --vp-c-brand-1: ${dark};
-  --vp-c-brand-2: color-mix(in srgb, ${dark} 85%, white);
-  --vp-button-brand-hover-bg: color-mix(in srgb, ${light} 85%, black);
-}`;
 
 writePackagePages();
 
@@ -39,13 +25,12 @@ export default defineConfig({
   buildEnd: copyReference,
   head: [
     ['link', { rel: 'icon', href: logo }],
-    ['style', {}, styles],
+    ['style', {}, colours],
     // Hides the shortcut on the search button, because the button's accessible name lacks this text (WCAG 2.5.3).
     ['style', {}, '#local-search .DocSearch-Button-Keys { display: none }'],
   ],
   markdown: {
-    // The default themes have less contrast than WCAG 1.4.3 requires.
-    theme: { light: 'github-light-high-contrast', dark: 'github-dark-default' },
+    theme: codeThemes,
     anchor: { slugify: anchorOf },
     config(markdown) {
       markdown.use(translateLinks);
@@ -72,15 +57,9 @@ export default defineConfig({
     logo,
     search: { provider: 'local', options: search },
     outline: [2, 3],
-    nav: [
-      page('Guide', '/guide/getting-started'),
-      page('Deploy', '/guide/deployment'),
-      page('Playground', '/playground'),
-      page('API', '/api/'),
-      ...(repository === undefined ? [] : [page('Repository', repository)]),
-    ],
+    nav: Object.entries(headerLinks).map(([text, link]) => page(text, link)),
     sidebar,
-    // Only the front page and the playground show the footer. The link is relative, because the site may be served under any path.
-    footer: { message: `<a href="./${noticesFile}">Third-party licenses</a>` },
+    // theme/site-layout.vue shows it.
+    siteFooter: footer,
   },
 });

@@ -1,6 +1,7 @@
 // Writes the license notices of everything that the site serves from other projects into one file. The dashboard's
-// build does that with Vite's option `build.license`, which the older Vite of VitePress lacks.
-import { realpathSync } from 'node:fs';
+// build does that with Vite's option `build.license`, which the older Vite of VitePress lacks. Synod's own license is a
+// second file.
+import { readFileSync, realpathSync } from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 // biome-ignore lint/correctness/useImportExtensions: the file has this extension
@@ -16,7 +17,7 @@ const introduction = `# Third-party licenses
 This site contains code and fonts of the projects below.
 The icons of VitePress are from Lucide (ISC, https://lucide.dev/license).`;
 
-/** Returns a plugin for Vite that adds the file to the site. */
+/** Returns a plugin for Vite that adds both files to the site. */
 export function notices() {
   return {
     name: 'notices',
@@ -26,6 +27,8 @@ export function notices() {
       const sections = [...libraries].map(noticeOf).sort();
       const source = `${[introduction, ...sections].join('\n\n')}\n`;
       this.emitFile({ type: 'asset', fileName: noticesFile, source });
+      const license = readFileSync(new URL('../../LICENSE', import.meta.url));
+      this.emitFile({ type: 'asset', fileName: 'license.txt', source: license });
     },
   };
 }

@@ -1,19 +1,11 @@
-// A TypeDoc plugin: makes its pages a part of the site, with the same colour, the same choice of light or dark, and links
-// to the other pages.
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+// A TypeDoc plugin: makes its pages a part of the site, with the font and the colours of the guides, the same choice of light
+// or dark, and links to the other pages.
+import { appendFileSync, copyFileSync, readFileSync } from 'node:fs';
 import * as path from 'node:path';
 import { JSX, PageEvent, RendererEvent } from 'typedoc';
-import { dark, light } from '../brand.js';
+import { colours } from '../brand.js';
 
-/** TypeDoc and VitePress store the reader's choice under different names. */
-const appearanceScript = `{
-  const key = 'vitepress-theme-appearance';
-  localStorage.setItem('tsd-theme', (localStorage.getItem(key) ?? 'auto').replace('auto', 'os'));
-  addEventListener('change', ({ target }) => {
-    if (target.id === 'tsd-theme') localStorage.setItem(key, target.value.replace('os', 'auto'));
-  });
-}`;
-
+const guidesTheme = new URL('../node_modules/vitepress/dist/client/theme-default/', import.meta.url);
 const sixPackages = ['raft', 'paxos', 'integrity', 'balancer', 'transport-ws', 'core'];
 
 /** Called by TypeDoc. */
@@ -21,9 +13,10 @@ export function load({ renderer }) {
   renderer.on(RendererEvent.BEGIN, ({ project }) => introducePackages(project));
   renderer.on(RendererEvent.BEGIN, ({ project }) => listSixFirst(project));
   renderer.hooks.on('head.end', (context) =>
-    JSX.createElement('script', { src: context.relativeURL('assets/appearance.js') }),
+    JSX.createElement('script', { src: context.relativeURL('assets/page-script.js') }),
   );
   renderer.on(PageEvent.END, simplify);
+  renderer.on(PageEvent.END, removeSettings);
   renderer.on(PageEvent.END, makeLinksRelative);
   renderer.on(RendererEvent.END, ({ outputDirectory }) => writeAssets(path.join(outputDirectory, 'assets')));
 }
@@ -54,14 +47,22 @@ function simplify(page) {
     .replace(/<span class="tsd-signature-symbol">([^<]*)<\/span>/g, '$1');
 }
 
+/** The only setting is light or dark, for which page-script.js adds a switch to the header. */
+function removeSettings(page) {
+  page.contents = page.contents.replace(/<div class="tsd-navigation settings">.*?<\/details><\/div>/s, '');
+}
+
 /** A link that begins with a slash names a page of the site, which may be served under any path. */
 function makeLinksRelative(page) {
   const toSite = '../'.repeat(page.url.split('/').length);
   page.contents = page.contents.replaceAll(' href="/', ` href="${toSite}`);
 }
 
+/** Adds the script, and what style.css uses of the guides' theme. */
 function writeAssets(directory) {
-  writeFileSync(path.join(directory, 'appearance.js'), appearanceScript);
-  const colours = `:root { --light-color-link: ${light}; --dark-color-link: ${dark}; }`;
-  appendFileSync(path.join(directory, 'custom.css'), colours);
+  copyFileSync(new URL('page-script.js', import.meta.url), path.join(directory, 'page-script.js'));
+  for (const font of ['inter-roman-latin.woff2', 'inter-italic-latin.woff2'])
+    copyFileSync(new URL(`fonts/${font}`, guidesTheme), path.join(directory, font));
+  const sheets = ['vars', 'icons'].map((name) => readFileSync(new URL(`styles/${name}.css`, guidesTheme)));
+  appendFileSync(path.join(directory, 'custom.css'), [...sheets, colours].join('\n'));
 }

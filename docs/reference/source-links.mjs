@@ -1,14 +1,11 @@
-// A TypeDoc plugin: if the repository has an address, each page links to it, and to the source file of its export.
+// A TypeDoc plugin: if the repository has an address, each page links to the source file of its export.
 // TypeDoc's own links are repeated for every member, and lead to built files for what comes from another package.
-import { JSX, RendererEvent } from 'typedoc';
+import { JSX } from 'typedoc';
 import { repository } from '../brand.js';
 
 /** Called by TypeDoc. */
-export function load({ options, renderer }) {
+export function load({ renderer }) {
   if (repository === undefined) return;
-  renderer.on(RendererEvent.BEGIN, () => {
-    options.getValue('navigationLinks').Repository = repository;
-  });
   renderer.hooks.on('content.begin', ({ page }) => {
     const file = sourceOf(page.model);
     return (

@@ -6,7 +6,7 @@ import { type SkippableTest, skipWithout } from '@synod/testing/internal/process
 import type { Locator, Page } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { partTitles } from '../src/playground/parts.js';
-import { accessibilityProblems, expectAccessible } from './accessibility.js';
+import { expectAccessible } from './accessibility.js';
 import { losesFocus } from './page-actions.js';
 import { sharePage } from './shared-page.js';
 
@@ -43,7 +43,7 @@ async function open(address: string, reducedMotion: 'reduce' | 'no-preference' =
 
 async function serveSite(test: SkippableTest): Promise<void> {
   if (!fs.existsSync(site)) skipWithout(test, 'the built site (npm test -- docs)');
-  await page.route(`${url}{*.html,vp-icons.css,assets/**,api/**}`, (route, request) => {
+  await page.route(`${url}{*.html,vp-icons.css,assets/**}`, (route, request) => {
     const file = path.join(site, new URL(request.url()).pathname);
     return fs.existsSync(file) ? route.fulfill({ path: file }) : route.fallback();
   });
@@ -225,23 +225,4 @@ it('shows the same parts on the documentation site, with the same pictures', asy
   await text.clear();
   await text.pressSequentially('a/b');
   expect(await text.inputValue()).toBe('a/b');
-});
-
-it.for(['light', 'dark'] as const)(
-  'is part of a site with enough contrast in %s colours',
-  async (colorScheme, test) => {
-    await serveSite(test);
-    await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
-    for (const address of ['index.html', 'api/raft/index.html']) {
-      await page.goto(`${url}${address}`);
-      expect(await accessibilityProblems(page, ['color-contrast', 'link-in-text-block'])).toEqual([]);
-    }
-  },
-);
-
-it("is part of a site whose API reference has a front page that fits a phone's width", async (test) => {
-  await serveSite(test);
-  await page.goto(`${url}api/index.html`);
-  await page.getByRole('table').first().waitFor();
-  expect(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth)).toBe(0);
 });

@@ -1,9 +1,11 @@
-// VitePress's default theme, with a layout for the playground. It leaves the pages of the API reference to the browser:
-// they are plain HTML files.
+// VitePress's default theme, with a footer and a layout for the playground. It leaves the pages of the API reference to the
+// browser: they are plain HTML files.
 import { withBase } from 'vitepress';
 import DefaultTheme from 'vitepress/theme';
 // biome-ignore lint/correctness/useImportExtensions: the file is a Vue component.
 import PlaygroundLayout from './playground-layout.vue';
+// biome-ignore lint/correctness/useImportExtensions: the file is a Vue component.
+import SiteLayout from './site-layout.vue';
 // biome-ignore lint/correctness/useImportExtensions: the file is a style sheet.
 import './home.css';
 // biome-ignore lint/correctness/useImportExtensions: the file is a style sheet.
@@ -11,6 +13,7 @@ import './premises.css';
 
 export default {
   extends: DefaultTheme,
+  Layout: SiteLayout,
   enhanceApp({ app, router }) {
     app.component('PlaygroundLayout', PlaygroundLayout);
     router.onBeforeRouteChange = (to) => {
