@@ -23,7 +23,7 @@ export async function consume(node, consumer, handle, signal) {
   const timer = setInterval(() => void tryCommit(), 1000); // for a quiet stream
   try {
     for await (const { position, event } of node.events((state) => state.log, { from, epoch, signal })) {
-      await handle(event, position, epoch);
+      await handle(event, position);
       handled = position + 1;
       if (handled - committed >= 100) await commit();
     }
@@ -33,3 +33,27 @@ export async function consume(node, consumer, handle, signal) {
   }
 }
 // #endregion consume
+
+// #region rebuild
+export async function consumeOrRebuild(node, consumer, { handle, rebuild }, signal) {
+  while (!signal.aborted) {
+    try {
+      return await consume(node, consumer, handle, signal);
+    } catch (error) {
+      if (error.code !== 'EVENTS_TRIMMED' && error.code !== 'EVENTS_RESTORED') throw error;
+    }
+    const offset = await node.commands.beginRebuild(consumer, { signal });
+    await rebuild();
+    await node.commands.endRebuild({ consumer, offset }, { signal });
+  }
+}
+// #endregion rebuild
+
+// #region takeover
+// CREATE TABLE bills (producer text, sequence bigint, data text, PRIMARY KEY (producer, sequence))
+export function billOnLeader(node, database) {
+  const insert = 'INSERT INTO bills VALUES ($1, $2, $3) ON CONFLICT (producer, sequence) DO NOTHING';
+  const handle = ({ producer, sequence, data }) => database.query(insert, [producer, sequence, data]);
+  return node.whileLeading(({ signal }) => consume(node, 'bills', handle, signal));
+}
+// #endregion takeover

@@ -15,7 +15,7 @@ export const stream = machine({
       if (sequence > expected) throw new Error(`event ${expected} of ${producer} is missing`);
       if (log.events.size >= eventsMax) throw new Error('the stream is full: a consumer is behind');
       sequences.set(producer, sequence + 1);
-      log.events.set(log.next++, { producer, data });
+      log.events.set(log.next++, { producer, sequence, data });
     },
     subscribe({ log, consumers }, consumer, context) {
       const { offset = firstOf(log), epoch = context.epoch } = consumers.get(consumer) ?? {};
@@ -33,9 +33,13 @@ export const stream = machine({
       if (state.consumers.has(consumer)) state.consumers.get(consumer).isSubscribed = false;
       trim(state);
     },
-    reset({ log, consumers }, consumer, { epoch }) {
-      const offset = Math.max(consumers.get(consumer)?.offset ?? 0, firstOf(log));
-      consumers.set(consumer, { offset, epoch, isSubscribed: true });
+    beginRebuild({ log, consumers }, consumer) {
+      consumers.get(consumer).isSubscribed = true; // keeps the events that arrive meanwhile
+      return log.next;
+    },
+    endRebuild(state, { consumer, offset }, { epoch }) {
+      state.consumers.set(consumer, { offset, epoch, isSubscribed: true });
+      trim(state);
     },
   },
 });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { open, restore } from 'synod';
 import { stream } from '../examples/stream.js';
-import { consume } from '../examples/stream-workers.js';
+import { consume, consumeOrRebuild } from '../examples/stream-workers.js';
 
 let node = await open({ machine: stream, id: 'n1', directory: 'old' });
 let sequence = 0;
@@ -13,6 +13,14 @@ const publish = () => node.commands.publish({ producer: 'shop', sequence: sequen
 async function consumeOne() {
   const stopping = new AbortController();
   await consume(node, 'mail', (_, position) => stopping.abort(position), stopping.signal);
+  return stopping.signal.reason;
+}
+
+/** Starts the consumer with a rebuild that publishes an event, and returns the position of its first event. */
+async function rebuildAndConsumeOne(rebuild = publish) {
+  const stopping = new AbortController();
+  const handle = (_, position) => stopping.abort(position);
+  await consumeOrRebuild(node, 'mail', { handle, rebuild }, stopping.signal);
   return stopping.signal.reason;
 }
 
@@ -32,15 +40,19 @@ await node.commands.unsubscribe('mail');
 await publish();
 await assert.rejects(consumeOne(), { code: 'EVENTS_TRIMMED' });
 await assert.rejects(consumeOne(), { code: 'EVENTS_TRIMMED' }, 'a restart does not hide the gap');
-await node.commands.reset('mail');
-assert.equal(await consumeOne(), 4);
+assert.equal(await rebuildAndConsumeOne(), 5);
 
 await node.backup('stream.backup');
 await node.close();
 const { cluster, engine } = await restore({ file: 'stream.backup', directory: 'new', ids: ['n1'] });
-node = await open({ machine: stream, id: 'n1', directory: 'new/n1', cluster, engine });
+const openRestored = () => open({ machine: stream, id: 'n1', directory: 'new/n1', cluster, engine });
+node = await openRestored();
 await publish();
 await assert.rejects(consumeOne(), { code: 'EVENTS_RESTORED' });
-await node.commands.reset('mail');
-assert.equal(await consumeOne(), 5);
+await assert.rejects(
+  rebuildAndConsumeOne(() => node.close()),
+  { code: 'CLOSED' },
+);
+node = await openRestored();
+assert.equal(await rebuildAndConsumeOne(), 7, 'an unfinished rebuild is repeated');
 await node.close();

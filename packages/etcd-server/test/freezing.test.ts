@@ -33,7 +33,7 @@ it('refuses a write that was admitted before the store was frozen, until it is t
   await expect.poll(() => machine.metadata.has('leader')).toBe(true);
 
   const frozen = server.backend.kv.setFrozen(true);
-  await expect(put()).rejects.toThrow('the store is frozen');
+  await expect(put()).rejects.toThrow(/the store is frozen.*: etcd may lack keys until/);
   await frozen;
   expect(machine.stats().keys).toBe(0);
   await server.backend.kv.setFrozen(false);

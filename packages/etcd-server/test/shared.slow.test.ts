@@ -4,6 +4,7 @@ import { readdir } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '@synod/etcd-client';
 import { applicationOptionNames, settingTable } from '@synod/node/internal';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
@@ -39,6 +40,19 @@ it('takes the node over with the options and the working directory of the call',
   await first.close();
   expect(await second.client.keys('k/').get('a')).toMatchObject({ value: 1 });
   expect(readdirSync(elsewhere)).toEqual([]);
+});
+
+it('refuses a local client without the token, also after the node has moved', async () => {
+  const { serve, ...rest } = await newOptions();
+  const options = { ...rest, serve: { ...serve, token: 'a-secret-of-this-test' } };
+  await using first = await openSharedStore(options);
+  await using second = await openSharedStore(options);
+  await using intruder = connect(`http://127.0.0.1:${serve.port}`);
+  for (const owner of [first, second]) {
+    await owner.client.keys('k/').get('a');
+    await expect(intruder.keys('k/').get('a')).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+    await owner.close();
+  }
 });
 
 it('closes its node if the start is aborted in its last step', async () => {

@@ -56,7 +56,7 @@ export function pageOf(log: unknown, cursor: EventCursor, epoch: number): Logged
   if (known !== epoch)
     throw new SynodError({
       code: 'EVENTS_RESTORED',
-      message: `position ${from} is from epoch ${known}, but a restore or recovery has begun epoch ${epoch}, in which it may mean another event: rebuild the consumer's data from the state, and continue with the new epoch`,
+      message: `position ${from} is from epoch ${known}, but a restore or recovery has begun epoch ${epoch}, in which it may mean another event, so the consumer may have handled events that are lost`,
     });
   if (from > next)
     throw new InvalidArgumentError(
@@ -65,7 +65,7 @@ export function pageOf(log: unknown, cursor: EventCursor, epoch: number): Logged
   if (from < next && !events.has(from))
     throw new SynodError({
       code: 'EVENTS_TRIMMED',
-      message: `the event at position ${from} is not in the log any more: read the state, and continue from a later position`,
+      message: `the event at position ${from} is not in the log any more, so the consumer has missed events`,
     });
   const page: LoggedEvent<unknown>[] = [];
   let bytes = 0;

@@ -70,6 +70,6 @@ export function describeEntry(entry: Uint8Array): string {
 /** Returns the error for data that this release cannot read. */
 export function otherFormat(subject: string): DecodeError {
   return new DecodeError(
-    `${subject} has the format of another release of synod: use the release that wrote it, or begin with an empty directory`,
+    `${subject} has the format of another release of synod: use the release that wrote it`,
   );
 }
