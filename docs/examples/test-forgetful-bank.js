@@ -2,12 +2,14 @@ import { createRaftEngine, raftMessageCodec } from '@synod/raft';
 import { simulate } from '@synod/simulator';
 import { Bank } from './bank.js';
 
+// #region mistake
 /** The mistake: a snapshot without the answers. After a restore, a repeated transfer is done twice. */
 class ForgetfulBank extends Bank {
   contents() {
     return { balances: this.balances };
   }
 }
+// #endregion mistake
 
 const account = (random) => random.integer(0, 3);
 const subject = {
@@ -27,6 +29,7 @@ const subject = {
   },
 };
 
+// #region search
 // Short runs with a few kinds of faults are the quickest. By default, runs are longer and have all kinds.
 const faults = ['kill', 'snapshot'];
 const report = await simulate({ ...subject, seeds: [1, 500], seconds: 3, faults });
@@ -37,3 +40,4 @@ const kept = JSON.stringify(report.failure?.script);
 console.log('kept:', kept);
 const again = await simulate({ ...subject, script: kept });
 console.log('again:', again.explanation.split('\n')[0]);
+// #endregion search

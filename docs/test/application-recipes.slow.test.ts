@@ -1,9 +1,13 @@
-/** Follows the recipes for event streams, idempotency keys and schemas, under faults. */
+/** Follows the recipes for event streams, idempotency keys, results of commands and schemas, under faults. */
+import { readFileSync } from 'node:fs';
+import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { connect } from '@synod/etcd-client';
 import { startEtcd } from '@synod/etcd-server';
+import { memoryPlatform, openNode } from '@synod/node';
 import { machine, type Node } from 'synod';
 import { openCluster } from 'synod/testing';
-import { expect, it, vi } from 'vitest';
+import ts from 'typescript';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
 const { stream } = await import(new URL('../examples/stream.js', import.meta.url).href);
@@ -109,6 +113,42 @@ it("a key with the user's id repeats no payment and mixes up no users, after the
   const repeats = await Promise.all(cluster.nodes.map(({ id }) => pay(id, '12', 'order')));
   expect(new Set(repeats)).toEqual(new Set(['receipt 1 of 12']));
   expect(await pay(leader, '1', '2order')).toBe('receipt 2 of 1');
+});
+
+it("the recipe for a command's result gives each concurrent caller its own, although the leader stops", async () => {
+  const readme = readFileSync(new URL('../../packages/node/README.md', import.meta.url), 'utf8');
+  const code = ts.transpile(/^const results = .*?(?=^```)/ms.exec(readme)?.[0] ?? '', {
+    target: ts.ScriptTarget.ES2022,
+  });
+  const peers = { n1: 'memory://n1', n2: 'memory://n2', n3: 'memory://n3' };
+  const network = new MemoryNetwork();
+  const start = async (id: string, at: number) => {
+    const counter = { total: 0 };
+    const recipe = new Function(
+      'counter',
+      `let node; ${code} return { apply, add, use: (own) => node = own };`,
+    );
+    const { apply, add, use } = recipe(counter);
+    const platform = memoryPlatform(id, network, new MemoryNodeStorage(String(at + 1).repeat(32)));
+    const machine = { apply, snapshot: () => [], restore: () => ({ write() {}, finish() {} }) };
+    const node = await openNode({ id, peers, platform, machine, electionTimeoutMs: 200 });
+    onTestFinished(() => node.stop());
+    use(node);
+    return { node, counter, add: () => add(1, AbortSignal.timeout(patience.timeout)) };
+  };
+  const members = await Promise.all(Object.keys(peers).map(start));
+  const leader = await vi.waitUntil(() => members.find(({ node }) => node.isLeader), patience);
+  const others = members.filter((member) => member !== leader);
+  const addAll = () => Promise.allSettled([...others, ...others].map(({ add }) => add()));
+  const before = await addAll();
+  const [during] = await Promise.all([addAll(), leader.node.stop()]);
+  const calls = [...before, ...during, ...(await addAll())];
+  const totals = calls.flatMap((call) => (call.status === 'fulfilled' ? [call.value] : []));
+  const unknown = calls.filter((call) => call.status === 'rejected' && call.reason.effect === 'unknown');
+  expect(totals).not.toEqual([]);
+  expect(totals).not.toContain(undefined);
+  expect(new Set(totals).size).toBe(totals.length);
+  expect(Math.max(...totals)).toBeLessThanOrEqual(totals.length + unknown.length);
 });
 
 it('an update with a loose schema keeps the fields that newer code adds meanwhile', async () => {
