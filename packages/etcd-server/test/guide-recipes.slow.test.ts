@@ -63,7 +63,9 @@ it('saved progress never goes back after a pause, and a shutdown with a lost ans
   const link: Link = {};
   const next = start(open(link), 1);
   void paused.close();
-  await pass(6.5);
+  await pass(4.75);
+  expect(await next.keys('cursors/').get('mailer'), 'after the pause').toMatchObject({ value: 4 });
+  await pass(1.75);
   link.onWritten = () => true;
   start(open(), 1);
   await Promise.all([next.close(), pass(3)]);
