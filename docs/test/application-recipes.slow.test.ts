@@ -15,7 +15,7 @@ const workers = await import(new URL('../examples/stream-workers.js', import.met
 
 type StreamCommands = Record<
   'publish' | 'subscribe' | 'commit' | 'unsubscribe' | 'beginRebuild' | 'endRebuild',
-  (state: unknown, input: unknown) => unknown
+  (state: unknown, input: object | string) => unknown
 >;
 type StreamNode = Node<unknown, StreamCommands>;
 
