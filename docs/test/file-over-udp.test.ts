@@ -13,8 +13,18 @@ const content = randomBytes(process.env.SYNOD_LONG === undefined ? 10e6 : 100e6)
 afterEach(cleanUp);
 
 function start(name: string, ...values: readonly (string | number)[]): Subprocess {
-  const file = fileURLToPath(new URL(`../examples/${name}`, import.meta.url));
-  return new Subprocess([process.execPath, file, ...values.map(String)]);
+  return new Subprocess([process.execPath, pathOf(name), ...values.map(String)]);
+}
+
+function pathOf(example: string): string {
+  return fileURLToPath(new URL(`../examples/${example}`, import.meta.url));
+}
+
+/** Returns the contents of the complete files in a directory. */
+async function storedIn(directory: string): Promise<string[]> {
+  const names = (await readdir(directory)).filter((name) => !name.endsWith('.part'));
+  const files = await Promise.all(names.map((name) => readFile(join(directory, name), 'utf8')));
+  return files.sort();
 }
 
 /** Starts a transfer. `passes` sees each datagram, may change it, and decides whether it arrives. */
@@ -55,12 +65,45 @@ it('the server stores the files of several senders', async () => {
   for (const name of names) await writeFile(join(directory, name), name);
   start('receive-files.js', uploads, '127.0.0.1', port);
   await Promise.all(
-    names.map((name) => start('send-file.js', join(directory, name), '127.0.0.1', port).result()),
+    names.map((name) => start('upload-file.js', join(directory, name), '127.0.0.1', port).result()),
   );
-  const stored = async () => (await readdir(uploads)).filter((name) => !name.endsWith('.part'));
-  await expect.poll(stored, { timeout: 30_000 }).toHaveLength(names.length);
-  const files = await Promise.all((await stored()).map((name) => readFile(join(uploads, name), 'utf8')));
-  expect(files.sort()).toEqual(names);
+  expect(await storedIn(uploads)).toEqual(names);
+});
+
+it.each([
+  ['is killed before its rename', 'process.kill(process.pid, 9)', []],
+  ['is killed after its rename', 'await rename(...names); process.kill(process.pid, 9)', ['data']],
+  ['cannot rename', "throw new Error('the disk has failed')", []],
+])('a sender fails if the server %s, and succeeds when it is run again', async (_, fault, stored) => {
+  const directory = await temporaryDirectory('udp');
+  const uploads = join(directory, 'uploads');
+  const original = join(directory, 'original');
+  await writeFile(original, 'data');
+  const port = await reservePorts();
+  // The pause lets the acknowledgement of the last byte reach the sender.
+  const preload = `import fs from 'node:fs/promises';
+    import { syncBuiltinESMExports } from 'node:module';
+    import { setTimeout } from 'node:timers/promises';
+    const { rename } = fs;
+    fs.rename = async (...names) => { await setTimeout(200); ${fault}; };
+    syncBuiltinESMExports();`;
+  const server = [pathOf('receive-files.js'), uploads, '127.0.0.1', String(port)];
+  const faulty = new Subprocess([
+    process.execPath,
+    '--import',
+    `data:text/javascript,${encodeURIComponent(preload)}`,
+    ...server,
+  ]);
+  const sender = start('upload-file.js', original, '127.0.0.1', port);
+  await Promise.race([faulty.ended, sender.ended]);
+  await faulty.stop();
+  new Subprocess([process.execPath, ...server]);
+  await expect(sender.result()).rejects.toThrow('PEER_CLOSED');
+  expect(await storedIn(uploads)).toEqual(stored);
+
+  sender.start();
+  await sender.result();
+  expect(await storedIn(uploads)).toEqual([...stored, 'data']);
 });
 
 it('the sender fails when the receiver is killed and started again', async () => {
