@@ -1,0 +1,66 @@
+/** Follows the documentation's advice on tokens and buffers, with restarts, broken connections and concurrent calls. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { FaultProxy, reservePorts } from '@synod/testing/internal/processes';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { bytesOf, closeNodes, startNode, startPair, type TestNode, untilDown, untilUp } from './test-node.js';
+
+afterEach(closeNodes);
+
+const old = 'the old token of enough bytes';
+const young = 'the new token of enough bytes';
+
+async function expectRefused({ recorder, transport }: TestNode): Promise<void> {
+  await recorder.until(() => recorder.all('refusedByPeer').length + recorder.all('peerUp').length > 0);
+  expect(recorder.all('refusedByPeer')[0]).toMatchObject({ refusal: { code: 'UNAUTHENTICATED' } });
+  await transport.close();
+}
+
+it.each(['ab', 'ba'])('a token is changed in three rounds of restarts in the order %s', async (order) => {
+  const port = await reservePorts(2);
+  const peers = { a: `ws://127.0.0.1:${port}`, b: `ws://127.0.0.1:${port + 1}` };
+  const start = (id: string, token: readonly string[]) =>
+    startNode(id, { peers, token, listen: { port: id === 'a' ? port : port + 1 } });
+  const nodes = { a: await start('a', [old]), b: await start('b', [old]) };
+  for (const token of [[old, young], [young, old], [young]])
+    for (const id of order === 'ab' ? (['a', 'b'] as const) : (['b', 'a'] as const)) {
+      await nodes[id].transport.close();
+      nodes[id] = await start(id, token);
+      await nodes[id].transport.waitForPeer(id === 'a' ? 'b' : 'a');
+    }
+  await nodes.a.transport.close();
+  await expectRefused(await start('a', [old]));
+});
+
+it('a token protects a path that a proxy publishes, also after a restart of the node', async () => {
+  const port = await reservePorts();
+  const server = createServer().listen(port, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const proxy = await FaultProxy.start(`ws://127.0.0.1:${port}/peers`);
+  onTestFinished(() => proxy.close());
+  const peers = { a: 'ws://127.0.0.1:1', b: proxy.url };
+  const start = () => startNode('b', { peers, token: young, listen: { server, path: '/peers' } });
+  let b = await start();
+  const a = await startNode('a', { peers, token: young });
+  for (let round = 0; round < 2; round++) {
+    await untilUp(a, 'b');
+    await expectRefused(await startNode('a', { peers }));
+    await expectRefused(await startNode('a', { peers, token: old }));
+    await b.transport.close();
+    await untilDown(a, 'b');
+    b = await start();
+  }
+});
+
+it('concurrent calls get their own answers if the handler returns a copy of its reused buffer', async () => {
+  const { a, b } = await startPair();
+  const reused = new Uint8Array(1);
+  b.transport.handle('echo', ({ payload }) => {
+    reused.set(payload);
+    return new Uint8Array(reused);
+  });
+  const questions = [...'0123456789'].map(bytesOf);
+  const answers = await Promise.all(questions.map((question) => a.transport.call('b', 'echo', question)));
+  expect(answers.map((answer) => new Uint8Array(answer))).toEqual(questions);
+});
