@@ -1,18 +1,29 @@
-/** Follows the documentation's advice on tokens and buffers, with restarts, broken connections and concurrent calls. */
+/** Follows the documentation's advice on access and buffers, with restarts, broken connections and concurrent calls. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { FaultProxy, reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { bytesOf, closeNodes, startNode, startPair, type TestNode, untilDown, untilUp } from './test-node.js';
+import { createAuthority, issueCertificate } from '../src/certificates.js';
+import type { TransportTls } from '../src/index.js';
+import {
+  bytesOf,
+  closeNodes,
+  portOf,
+  startNode,
+  startPair,
+  type TestNode,
+  untilDown,
+  untilUp,
+} from './test-node.js';
 
 afterEach(closeNodes);
 
 const old = 'the old token of enough bytes';
 const young = 'the new token of enough bytes';
 
-async function expectRefused({ recorder, transport }: TestNode): Promise<void> {
+async function expectRefused({ recorder, transport }: TestNode, code = 'UNAUTHENTICATED'): Promise<void> {
   await recorder.until(() => recorder.all('refusedByPeer').length + recorder.all('peerUp').length > 0);
-  expect(recorder.all('refusedByPeer')[0]).toMatchObject({ refusal: { code: 'UNAUTHENTICATED' } });
+  expect(recorder.all('refusedByPeer')[0]).toMatchObject({ refusal: { code } });
   await transport.close();
 }
 
@@ -37,9 +48,9 @@ it('a token protects a path that a proxy publishes, also after a restart of the 
   const server = createServer().listen(port, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
-  const proxy = await FaultProxy.start(`ws://127.0.0.1:${port}/peers`);
+  const proxy = await FaultProxy.start(`ws://127.0.0.1:${port}`);
   onTestFinished(() => proxy.close());
-  const peers = { a: 'ws://127.0.0.1:1', b: proxy.url };
+  const peers = { a: 'ws://127.0.0.1:1', b: `${proxy.url}/peers` };
   const start = () => startNode('b', { peers, token: young, listen: { server, path: '/peers' } });
   let b = await start();
   const a = await startNode('a', { peers, token: young });
@@ -50,6 +61,25 @@ it('a token protects a path that a proxy publishes, also after a restart of the 
     await b.transport.close();
     await untilDown(a, 'b');
     b = await start();
+  }
+});
+
+it('acceptsCertificate keeps out other certificates of the authority, also after a renewal', async () => {
+  const authority = createAuthority({ name: 'authority', days: 1 });
+  const tlsOf = (name: string): TransportTls => ({
+    ...issueCertificate(authority, { dnsNames: [name], days: 1 }),
+    ca: authority.cert,
+    acceptsCertificate: ({ subject }, peer) => subject === `CN=host-of-${peer}`,
+  });
+  const b = await startNode('b', { peers: { a: 'wss://127.0.0.1:1' }, tls: tlsOf('host-of-b') });
+  const peers = { b: `wss://127.0.0.1:${portOf(b)}` };
+  for (let round = 0; round < 2; round++) {
+    // The default rule would accept this certificate.
+    await expectRefused(await startNode('a', { peers, tls: tlsOf('a') }), 'WRONG_CERTIFICATE');
+    const a = await startNode('a', { peers, tls: tlsOf('host-of-a') });
+    await a.transport.waitForPeer('b');
+    await a.transport.close();
+    b.transport.renewTls(tlsOf('host-of-b'));
   }
 });
 
