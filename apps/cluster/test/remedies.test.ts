@@ -84,8 +84,6 @@ test(
 
     const alerts = await fs.readFile(`${repository}/packages/telemetry/generated/alerts.yml`, 'utf8');
     const commands = new Set(alerts.match(/(?<=`)(synod|etcdctl) [^`]+/g));
-    // It needs a stopped node: see the next test.
-    commands.delete('synod recover-quorum');
     await site.operate('synod transfer-leadership n1');
     expect(commands).toContain('synod compact');
     const counts = { succeeded: 0, failed: 0, lost: 0, missed: 0 };

@@ -255,7 +255,8 @@ function useChange(): ChangeControl {
       sent = await sendChange(request, sent.body.index);
     }
     if (sent.type === 'problem') {
-      const effect = sent.effect === 'unknown' ? ' The change may have taken effect: check the list.' : '';
+      const effect =
+        sent.effect === 'unknown' ? ' The change may have taken effect, or may still do so.' : '';
       return setProgress({ state: 'failed', text: `${sent.code}: ${sent.message}${effect}` });
     }
     setProgress({ state: 'ended', text: describeResult(request), view: sent.body });

@@ -126,7 +126,7 @@ function Problem({ problem }: { readonly problem: RequestProblem }) {
       <p class="facts">
         {problem.effect === 'none'
           ? 'The request had no effect.'
-          : 'The request may have taken effect: read the key to find out.'}
+          : 'The request may have taken effect, or may still do so.'}
       </p>
       <p class="outcome is-problem">
         <code>{problem.code}</code> {problem.message}

@@ -17,7 +17,7 @@ export const refusalReasons = {
   KEY_NOT_FOUND:
     'a put uses ignoreValue or ignoreLease, but the key does not exist: put it with a value first',
   LEASE_NOT_FOUND: 'the lease was never granted, or has been revoked: grant a new one',
-  COMPACTED: 'the revision has been compacted: use a later one',
+  COMPACTED: 'the revision has been compacted: only later ones can be read',
   FUTURE_REVISION: 'the revision is in the future: use the current or an earlier one',
   LEASE_EXISTS: 'a lease with this id exists: use another id',
   NO_SPACE:
