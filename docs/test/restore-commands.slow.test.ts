@@ -32,6 +32,11 @@ describe.each(['systemctl', 'kubectl', 'docker'])('the restore with %s', (progra
     it(...needs('POSIX', `leaves the data in place, and starts nothing, if ${problem}`), async () => {
       expect(await restore(program, command)).toEqual({ hasStarted: false, data: 'old', oldCopies: 0 });
     });
+
+  it(...needs('POSIX', 'can be run again after a failed copy'), async () => {
+    const failed = `(mv restored/n2 away\n${commandsOf(program)}mv away restored/n2)`;
+    expect(await restore(program, failed)).toEqual({ hasStarted: true, data: 'restored', oldCopies: 1 });
+  });
 });
 
 /** Runs `preparation`, and then the block that begins with `program`. Returns what has happened to n2. */
@@ -45,14 +50,18 @@ async function restore(program: string, preparation = '') {
     write(`restored/${id}`, 'restored');
     write(`volumes/${id}/data`, 'old');
   }
-  const block = blocks.find((each) => each.startsWith(program)) ?? '';
-  const commands = block.replaceAll('/var/lib/synod', '"$VOLUME"').replaceAll('/ID', '/n2');
   const volume = path.join(cwd, 'volumes', 'n2');
-  const script = [supervisors, preparation, commands].join('\n');
+  const script = [supervisors, preparation, commandsOf(program)].join('\n');
   const { stdout } = spawnSync('sh', ['-c', script], { cwd, env: { ...process.env, VOLUME: volume } });
   return {
     hasStarted: stdout.includes('started'),
     data: fs.readFileSync(path.join(volume, 'data', 'state'), 'utf8'),
     oldCopies: fs.readdirSync(volume).filter((name) => name.startsWith('data.old-')).length,
   };
+}
+
+/** Returns the block that begins with `program`, for the node n2. */
+function commandsOf(program: string): string {
+  const block = blocks.find((each) => each.startsWith(program)) ?? '';
+  return block.replaceAll('/var/lib/synod', '"$VOLUME"').replaceAll('/ID', '/n2');
 }

@@ -46,6 +46,10 @@ test('history, leases and users move from etcd to Synod and back', async () => {
   });
   const { url } = await cluster.node(await cluster.leader());
   expect(await contentsOf(url)).toEqual(expected);
+  await cluster.kill('n1');
+  await cluster.restart('n1');
+  await healthy(url);
+  expect(await contentsOf(url)).toEqual(expected);
 
   await fs.writeFile(pathOf('token'), await tokenOf(url));
   const source = ['--endpoint', url, '--token-file', pathOf('token')];
@@ -115,6 +119,38 @@ test('synod etcd starts from a restored directory, but not from one in which etc
     await expect(post(urlOf(5), 'kv/range', { key: 'YQ==', revision: 2 })).rejects.toThrow('compacted');
     before = header;
     await node.stop();
+  }
+});
+
+test('three members that are restored from one file agree, although one crashes at its first start', async () => {
+  const numbers = [6, 7, 8];
+  const flagsOf = (n: number) => [
+    ...memberFlags(n),
+    `--name=m${n}`,
+    `--initial-cluster=${numbers.map((each) => `m${each}=${urlOf(50 + each)}`).join()}`,
+  ];
+  const start = (n: number) =>
+    new Program(['etcd', ...clientFlags(urlOf(n)), ...flagsOf(n), `--listen-peer-urls=${urlOf(50 + n)}`]);
+  const old = numbers.map(start);
+  await healthy(urlOf(6));
+  await post(urlOf(6), 'kv/put', { key: btoa('saved') });
+  await etcdctl('--endpoints', urlOf(6), 'snapshot', 'save', pathOf('members.db'));
+  const lost = await post(urlOf(6), 'kv/put', { key: btoa('later') });
+  await Promise.all(old.map((member) => member.stop()));
+  for (const n of numbers) {
+    await fs.rename(pathOf(n), pathOf(`${n}.old`));
+    await etcdctl('snapshot', 'restore', pathOf('members.db'), ...flagsOf(n));
+  }
+
+  const crashing = start(8);
+  await crashing.printed('listening for peers');
+  await crashing.stop('SIGKILL');
+  numbers.forEach(start);
+  for (const n of numbers) {
+    await healthy(urlOf(n));
+    const { header, kvs } = await post(urlOf(n), 'kv/range', allKeys);
+    expect(kvs).toMatchObject([{ key: btoa('saved') }]);
+    expect(Number(header.revision)).toBeGreaterThan(Number(lost.header.revision));
   }
 });
 

@@ -1,9 +1,10 @@
 /** Tests real nodes that are killed and restarted, with intact and with damaged disks. */
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { cleanUp, reservePorts, waitFor } from '@synod/testing/internal/processes';
+import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { ClusterProcess, runSynod } from './cluster-process.js';
+import { adviceAt } from './printed-commands.js';
 
 let cluster: ClusterProcess;
 
@@ -185,5 +186,38 @@ describe('disk damage', () => {
     expect(exit.message).toMatch(/INCARNATION_LOST: .*wiped.*Restore the original directory/);
     await cluster.put('after', 'yes');
     expect(await cluster.get('after')).toBe('yes');
+  });
+});
+
+describe('a node that was started on a wrong directory', () => {
+  shareCluster();
+
+  it.each([
+    ['OTHER_EPOCH', 'put its earlier directory back'],
+    ['DATA_LOST', 'with its old directory'],
+  ])('votes again with its own directory, as the finding %s advises', async (code, advice) => {
+    const scratch = await temporaryDirectory('wrong');
+    const directory = path.join(cluster.data, 'n3');
+    const { cluster: name } = await cluster.status('n1');
+    await runSynod(['backup', `${scratch}/backup`, '--endpoint', cluster.gatewayUrl]);
+    await runSynod(['restore', `${scratch}/backup`, '--data', `${scratch}/restored`, '--cluster', name]);
+    await cluster.put(`${code}-before`, 'kept');
+    await cluster.kill('n3');
+    await fs.rename(directory, `${scratch}/own`);
+    if (code === 'OTHER_EPOCH') await fs.rename(`${scratch}/restored/n3`, directory);
+    await cluster.restartOnly('n3');
+    expect(await adviceAt(cluster.gatewayUrl, code)).toContain(advice);
+    await cluster.put(`${code}-meanwhile`, 'kept');
+
+    if (code === 'OTHER_EPOCH') await cluster.kill('n3');
+    await cluster.exitOf('n3');
+    await cluster.kill('n1');
+    await fs.rm(directory, { recursive: true });
+    await fs.rename(`${scratch}/own`, directory);
+    await cluster.restartOnly('n3');
+    await cluster.leader('n1');
+    for (const key of [`${code}-before`, `${code}-meanwhile`]) expect(await cluster.get(key)).toBe('kept');
+    await cluster.restart('n1');
+    expect(await cluster.hashes()).toHaveLength(1);
   });
 });
