@@ -122,37 +122,48 @@ test('synod etcd starts from a restored directory, but not from one in which etc
   }
 });
 
-test('three members that are restored from one file agree, although one crashes at its first start', async () => {
-  const numbers = [6, 7, 8];
-  const flagsOf = (n: number) => [
-    ...memberFlags(n),
-    `--name=m${n}`,
-    `--initial-cluster=${numbers.map((each) => `m${each}=${urlOf(50 + each)}`).join()}`,
-  ];
-  const start = (n: number) =>
-    new Program(['etcd', ...clientFlags(urlOf(n)), ...flagsOf(n), `--listen-peer-urls=${urlOf(50 + n)}`]);
-  const old = numbers.map(start);
-  await healthy(urlOf(6));
-  await post(urlOf(6), 'kv/put', { key: btoa('saved') });
-  await etcdctl('--endpoints', urlOf(6), 'snapshot', 'save', pathOf('members.db'));
-  const lost = await post(urlOf(6), 'kv/put', { key: btoa('later') });
-  await Promise.all(old.map((member) => member.stop()));
-  for (const n of numbers) {
-    await fs.rename(pathOf(n), pathOf(`${n}.old`));
-    await etcdctl('snapshot', 'restore', pathOf('members.db'), ...flagsOf(n));
-  }
+test.each([false, true])(
+  'members that are restored from one file agree after a crash (--keep-revisions: %s)',
+  async (keeps) => {
+    const numbers = [6, 7, 8];
+    const flagsOf = (n: number) => [
+      ...memberFlags(n),
+      `--name=m${n}`,
+      `--initial-cluster=${numbers.map((each) => `m${each}=${urlOf(50 + each)}`).join()}`,
+    ];
+    const start = (n: number, ...more: string[]) =>
+      new Program([
+        'etcd',
+        ...clientFlags(urlOf(n)),
+        ...flagsOf(n),
+        `--listen-peer-urls=${urlOf(50 + n)}`,
+        ...more,
+      ]);
+    for (const n of numbers) await fs.rm(pathOf(n), { recursive: true, force: true });
+    const old = numbers.map((n) => start(n));
+    await healthy(urlOf(6));
+    const saved = await post(urlOf(6), 'kv/put', { key: btoa('saved') });
+    await etcdctl('--endpoints', urlOf(6), 'snapshot', 'save', pathOf('members.db'));
+    const last = keeps ? saved : await post(urlOf(6), 'kv/put', { key: btoa('later') });
+    await Promise.all(old.map((member) => member.stop()));
+    for (const n of numbers) {
+      await fs.rename(pathOf(n), pathOf(`${n}.old-${keeps}`));
+      await etcdctl('snapshot', 'restore', pathOf('members.db'), ...flagsOf(n));
+    }
 
-  const crashing = start(8);
-  await crashing.printed('listening for peers');
-  await crashing.stop('SIGKILL');
-  numbers.forEach(start);
-  for (const n of numbers) {
-    await healthy(urlOf(n));
-    const { header, kvs } = await post(urlOf(n), 'kv/range', allKeys);
-    expect(kvs).toMatchObject([{ key: btoa('saved') }]);
-    expect(Number(header.revision)).toBeGreaterThan(Number(lost.header.revision));
-  }
-});
+    const crashing = start(8, `--keep-revisions=${keeps}`);
+    await crashing.printed('listening for peers');
+    await crashing.stop('SIGKILL');
+    for (const n of numbers) start(n, `--keep-revisions=${keeps}`);
+    for (const n of numbers) {
+      await healthy(urlOf(n));
+      const { header, kvs } = await post(urlOf(n), 'kv/range', allKeys);
+      expect(kvs).toMatchObject([{ key: btoa('saved') }]);
+      if (keeps) expect(header.revision).toBe(last.header.revision);
+      else expect(Number(header.revision)).toBeGreaterThan(Number(last.header.revision));
+    }
+  },
+);
 
 function memberFlags(n: number): string[] {
   const peer = urlOf(50 + n);
