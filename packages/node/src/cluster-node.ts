@@ -161,7 +161,7 @@ export interface ClusterNode<Result> {
    * whose state is damaged, such as a node whose hash differs from that of the other nodes. Until the snapshot arrives,
    * nothing more is applied here, so calls wait; the node still votes, stores entries and acknowledges them. The call
    * has no effect with Multi-Paxos. It also has no effect on a leader, so transfer the leadership first. A pending
-   * request is dropped when this node becomes leader or is closed.
+   * request is dropped when this node is closed, and at an election, because the next leader's state may be the wrong one.
    *
    * The nodes compare their states first, because the leader's state could be the wrong one. If the state machine has no
    * `digest()`, only a node that has diverged waits for a comparison, which then covers the commands. A voter that

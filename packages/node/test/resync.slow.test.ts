@@ -111,7 +111,33 @@ describe('a resync while the leader is wrong and a voter is down', () => {
   });
 });
 
+it('a resync is dropped if a voter that was not compared becomes the leader before the snapshot arrives', async () => {
+  const cluster = await Cluster.of('raft', three);
+  await cluster.applyWrongly({ c: 50 });
+  cluster.crash('c');
+  await cluster.resync('b');
+  cluster.lagging.add('b');
+  cluster.restart('c');
+  await cluster.ready('c');
+  await cluster.elect('c');
+  cluster.lagging.clear();
+  await cluster.pass(2000);
+  await cluster.expectTotal(2, ['a', 'b']);
+});
+
 describe('a wrong follower', () => {
+  it('is repaired once a lagging voter has caught up, whose removal the refusal does not suggest', async () => {
+    const cluster = await Cluster.of('raft', three);
+    cluster.lagging.add('c');
+    await cluster.applyWrongly({ b: 50 });
+    await cluster.expectRefusal('b', /voter c has not been compared.*is connected, so let it catch up/);
+    await cluster.restartAndWait('b');
+    cluster.lagging.clear();
+    await cluster.pass(2000);
+    await cluster.resync('b');
+    await cluster.expectTotal(2, three);
+  });
+
   it('is repaired while a voter is down and writes go on, if a majority confirms the leader', async () => {
     const cluster = await Cluster.of('raft', [...three, 'd', 'e']);
     cluster.crash('e');

@@ -213,6 +213,8 @@ export function adoptTerm(state: RaftState, term: Term, reason: string): void {
   state.term = term;
   state.votedFor = undefined;
   state.hardStateChanged = true;
+  // The request was for the state of the old leader. The state of the next one may be the damaged one.
+  state.snapshotWanted = false;
   becomeFollower(state, undefined, reason);
 }
 

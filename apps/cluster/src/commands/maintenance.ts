@@ -81,6 +81,6 @@ async function resync(flags: EndpointFlags): Promise<void> {
     );
   const { document } = await requestOnce<ResyncDocument>(flags, 'POST', '/v1/resync', 'requested');
   printLine(
-    `${document.node} has requested a snapshot from the leader; synod status shows when it is available again`,
+    `${document.node} has requested a snapshot from the leader; synod status shows when it is available again. An election cancels the request`,
   );
 }

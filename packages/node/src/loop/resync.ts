@@ -3,13 +3,15 @@
  *
  * Without a majority that agrees, a correct follower counts as diverged if the leader's state is the wrong one. A voter
  * that has not been compared could still decide this, but only as long as the follower has its state. So the request
- * needs a new comparison in which a majority confirms the leader's state, or in which all voters take part.
+ * needs a new comparison in which a majority confirms the leader's state, or in which all voters take part. The engine
+ * drops the request at an election, so a leader that was not compared cannot answer it.
  */
 
-import { type Clock, type LogIndex, type NodeId, votersOf } from '@synod/core';
-import { type Comparison, majorityDigest, type StateCheck } from '../applying/state-check.js';
+import { type LogIndex, type NodeId, votersOf } from '@synod/core';
+import { majorityDigest, type StateCheck } from '../applying/state-check.js';
 import type { Retries } from '../calls/retries.js';
 import { NotReadyError } from '../contracts/errors.js';
+import type { Platform } from '../contracts/platform.js';
 import type { AppliedState } from '../shared-parts/applied-state.js';
 import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { Lifecycle } from '../shared-parts/lifecycle.js';
@@ -36,15 +38,16 @@ const notCompared = 'the nodes have not compared their current states yet: try a
  *
  * @throws NotReadyError when no comparison allows that within the time limit.
  */
-export async function resync(deps: Dependencies, clock: Clock, retries: Retries): Promise<void> {
+export async function resync(deps: Dependencies, platform: Platform, retries: Retries): Promise<void> {
   const { lifecycle, driver, applied, calls, stateCheck } = deps;
+  const { clock, transport } = platform;
   // Equal commands cannot confirm a state, so there is no reason to wait for them unless they have differed.
   const mustCompare = stateCheck.comparesStates || applied.divergence !== undefined;
   // A comparison must cover all that is committed. After a restart, the node may not know yet how much that is.
   const indexMin = Math.max(driver.status().commitIndex, applied.divergence?.index ?? 0);
   const endMs = clock.now() + waitMsMax;
   for (; lifecycle.isRunning; await retries.pause(pauseMs)) {
-    const obstacle = mustCompare ? findObstacle(stateCheck.comparison, indexMin, driver) : undefined;
+    const obstacle = mustCompare ? findObstacle(deps, indexMin, transport.connected()) : undefined;
     if (obstacle === undefined) return driver.step({ type: 'requestSnapshot' });
     if (clock.now() >= endMs) throw new NotReadyError(`the state was not replaced, because ${obstacle}`);
     stateCheck.requestComparison();
@@ -54,9 +57,9 @@ export async function resync(deps: Dependencies, clock: Clock, retries: Retries)
 
 /** Returns why the leader's state must not replace that of this node, and what to do; `undefined` if it may. */
 function findObstacle(
-  comparison: Comparison | undefined,
+  { driver, stateCheck: { comparison } }: Dependencies,
   indexMin: LogIndex,
-  driver: EngineDriver,
+  connected: readonly NodeId[],
 ): string | undefined {
   const { id } = driver.status();
   const { leader, members } = driver;
@@ -68,20 +71,24 @@ function findObstacle(
   const missing = voters.filter((voter) => !digests.has(voter));
   const ofMajority = majorityDigest(digests, voters);
   if (ofMajority === undefined && missing.length > 0)
-    return missing.includes(id) ? notCompared : describeMissing(missing, leader);
+    return missing.includes(id) ? notCompared : describeMissing(missing, connected, leader);
   if (index < indexMin || !digests.has(leader)) return notCompared;
   if (ofMajority !== undefined && ofMajority !== digests.get(leader))
     return `the state of the leader ${leader} differs from that of the majority: try again when another node is leader`;
   return undefined;
 }
 
-function describeMissing(missing: readonly NodeId[], leader: NodeId): string {
+/** Says what to do about voters without a digest. One that is connected must not be removed, because it may only lag. */
+function describeMissing(missing: readonly NodeId[], connected: readonly NodeId[], leader: NodeId): string {
+  const absent = missing.filter((voter) => !connected.includes(voter));
+  const named = absent.length > 0 ? absent : missing;
   const [voters, each] =
-    missing.length === 1
-      ? [`voter ${missing[0]} has`, 'that voter']
-      : [`voters ${missing.join(', ')} have`, 'each of them'];
-  return (
-    `${voters} not been compared, and no majority has confirmed the state of the leader ${leader}: ` +
-    `start ${each}, or remove it if it is lost for good ("synod member remove ${missing[0]}"). Then try again`
-  );
+    named.length === 1
+      ? [`voter ${named[0]} has`, 'that voter']
+      : [`voters ${named.join(', ')} have`, 'each of them'];
+  const remedy =
+    absent.length > 0
+      ? `start ${each}, or remove it if it is lost for good ("synod member remove ${absent[0]}")`
+      : `${each} is connected, so let it catch up, and pause the writes if necessary`;
+  return `${voters} not been compared, and no majority has confirmed the state of the leader ${leader}: ${remedy}. Then try again`;
 }
