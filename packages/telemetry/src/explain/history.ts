@@ -14,6 +14,7 @@ const phrases: Readonly<Record<string, string>> = {
   otherEpoch: 'met another epoch on',
   resent: 'had a late ping to',
   stalled: 'stalled',
+  stalledLong: 'stalled for seconds',
   crashed: 'noticed a restart without a shutdown of',
   shutDown: 'noticed the shutdown of',
   clockStepped: 'saw its clock jump',
@@ -32,6 +33,11 @@ export function historyOf({ history, refusals, timeMs }: ClusterView): readonly 
 /** Returns the evidence of a finding: one fact for each occurrence. */
 export function factsOf(occurrences: readonly Observed[]): Finding['evidence'] {
   return occurrences.map((each) => ({ node: each.id, fact: describeOccurrence(each) }));
+}
+
+/** Returns how often these events have happened, all together. */
+export function totalOf(occurrences: readonly Occurrence[]): number {
+  return occurrences.reduce((sum, { count }) => sum + count, 0);
 }
 
 /** Returns a text such as `lost its connection to n2, 4 times in 12 s, last 2 s ago: ECONNRESET`. */

@@ -34,7 +34,7 @@ const delays: Readonly<Record<Delay, readonly [fact: string, next: string]>> = {
   throttled: ['is throttled by its CPU limit', 'raise or remove the CPU limit of the container or service.'],
   paging: ['waits for memory pages from the disk', 'add memory, and turn swapping off.'],
   stopped: [
-    'uses no CPU time: it is paused, or blocked in a synchronous call',
+    'used no CPU time: it was paused, or blocked in a synchronous call',
     'look for synchronous I/O, a blocked output, stop signals, and a frozen container or virtual machine.',
   ],
 };

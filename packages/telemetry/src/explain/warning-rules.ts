@@ -2,7 +2,7 @@
 import { formatDuration, limits } from '../signals/quantities.js';
 import { type ClusterView, type Note, type Symptom, works } from './cluster-view.js';
 
-/** Warnings about failed handshakes. Ignored while a link is down, because contact-rules.ts reports that case. */
+/** Warnings about failed handshakes. Ignored while a link is down, because link-rules.ts reports that case. */
 const ofHandshakes = /^(connectionRejected|peerCertificateRefused)$/;
 
 /** Returns one finding for each type of warning that a node keeps logging. */
