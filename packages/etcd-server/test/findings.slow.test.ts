@@ -52,3 +52,30 @@ it('reports refused clients, an alarm and a watcher that does not read, as findi
   ])
     expect(metrics).toContain(`\n${series} 1\n`);
 });
+
+it.concurrent.for([
+  { path: '/v3/kv/put', servesJson: false },
+  { path: '/v2/keys/a', servesJson: true },
+  { path: '/v3/kv/unknown', servesJson: true },
+])(
+  'reports a client that keeps asking for $path with servesJson $servesJson',
+  async ({ path, servesJson }, test) => {
+    const directory = await temporaryDirectory('findings');
+    await using store = await embed({ id: 'n1', directory, serve: { port: 0 }, servesJson });
+    const ask = async (target: string) => {
+      const response = await fetch(`${store.endpoint}${target}`, { method: 'POST', body: '{}' });
+      await response.text();
+      return response.status;
+    };
+    const causes = async () => {
+      test.expect([await ask(path), await ask('/favicon.ico')]).toEqual([404, 404]);
+      const { findings } = await store.explain();
+      return findings.filter(({ code }) => code === 'CLIENTS_REFUSED').map(({ cause }) => cause);
+    };
+    await test.expect
+      .poll(causes, { timeout: 20_000, interval: 500 })
+      .toEqual([
+        expect.stringMatching(`API of etcd that is missing.*below ${path.slice(0, 3)}.*client 127.0.0.1`),
+      ]);
+  },
+);

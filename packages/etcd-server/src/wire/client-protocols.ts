@@ -79,6 +79,7 @@ export class ClientProtocols {
       routes,
       options.streamsMax ?? Infinity,
       options.callers?.json,
+      options.onRefusal,
     );
   }
 
