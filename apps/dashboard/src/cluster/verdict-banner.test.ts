@@ -1,8 +1,8 @@
-/** The order of the banner's findings. */
+/** The order of the banner's findings, and the length of its headlines. */
 import { type ComponentChildren, toChildArray } from 'preact';
 import { expect, it } from 'vitest';
 import type { ExplainDocument } from '../gateway/documents.js';
-import { VerdictBanner } from './verdict-banner.js';
+import { splitHeadline, VerdictBanner } from './verdict-banner.js';
 
 it('lists critical findings first, and otherwise keeps their order', () => {
   const severities = ['warning', 'critical', 'warning', 'critical'];
@@ -10,6 +10,18 @@ it('lists critical findings first, and otherwise keeps their order', () => {
   const diagnosis = { verdict: 'degraded', findings, history: [] } as unknown as ExplainDocument;
   const shown = findingsIn(VerdictBanner({ diagnosis, isLost: false }));
   expect(shown).toEqual([1, 3, 0, 2].map((at) => findings[at]));
+});
+
+const sentenceOf = (length: number) => `${'x'.repeat(length - 1)}.`;
+
+it.each<[string, string[], string[]]>([
+  ['160 characters', [sentenceOf(100), sentenceOf(59)], []],
+  ['161 characters', [sentenceOf(100)], [sentenceOf(60)]],
+  ['a short sentence after a folded one', [sentenceOf(100)], [sentenceOf(100), sentenceOf(10)]],
+  ['a first sentence that is too long', [sentenceOf(200)], [sentenceOf(10)]],
+  ['numbers and addresses', [sentenceOf(140)], ['10.0.0.7 has waited for 2.5 s.']],
+])('keeps whole sentences in the headline and folds the rest: %s', (_, shown, folded) => {
+  expect(splitHeadline([...shown, ...folded].join(' '))).toEqual([shown.join(' '), folded]);
 });
 
 function findingsIn(children: ComponentChildren): unknown[] {
