@@ -1,7 +1,7 @@
 /** The log, `synod log-level`, `synod top` and `synod explain` on real processes. The incidents are a long test. */
 
 import { cleanUp } from '@synod/testing/internal/processes';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { runSynod } from './cluster-process.js';
 import { IncidentCluster } from './incident-cluster.js';
 
@@ -36,6 +36,18 @@ it('top shows all nodes from one of them', async () => {
     .poll(() => onN1('top', '--interval-ms', '100'), patience)
     .toMatch(/entries\/s.*(\nn\d +(leader|follower) +\d+ +\d+ .* 2\/2 .*){3}/);
   await expect.poll(criticalFindings, patience).toEqual([]);
+});
+
+it('explain takes a gateway and its nodes for one cluster, and notices an endpoint of another one', async () => {
+  const own = [cluster.gatewayUrl, ...['n1', 'n2', 'n3'].map((id) => cluster.urlOf(id))];
+  const explain = async (urls: readonly string[]) =>
+    (await runSynod(['explain', '--endpoint', urls.join()])).stdout;
+  expect(await explain(own)).toMatch(/^(?!.*ENDPOINTS_DIFFER)\w+: /s);
+  const other = await IncidentCluster.start();
+  onTestFinished(() => other.stop());
+  await expect
+    .poll(() => explain([...own, other.urlOf('n1')]), patience)
+    .toMatch(/^degraded: The endpoints belong to different clusters.*ENDPOINTS_DIFFER \(critical\)/s);
 });
 
 const mayStop = (id: string, url = cluster.urlOf('n1')) => runSynod(['may-stop', id, '--endpoint', url]);
