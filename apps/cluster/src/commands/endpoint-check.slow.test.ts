@@ -40,7 +40,9 @@ async function found(): Promise<string> {
     serve: { port: 0, operatorToken: token },
   });
   onTestFinished(() => store.close());
-  await store.client.put('founded', 'yes');
+  await expect
+    .poll(async () => (await fetch(`${store.endpoint}/v1/health`)).status, { timeout: 30_000 })
+    .toBe(200);
   return store.endpoint ?? '';
 }
 
