@@ -217,13 +217,21 @@ function stopped(subject: Subject, view: ClusterView): Cause | undefined {
 
 function paused(subject: Subject, view: ClusterView): Cause | undefined {
   const { id, links } = subject;
-  if (!hasProbe(links, 'silent') || isObserverIsolated(view)) return undefined;
+  const isSilent = links.length === 0 ? ignoresObserver(subject, view) : hasProbe(links, 'silent');
+  if (!isSilent || isObserverIsolated(view)) return undefined;
   const { host } = adviceFor(view);
   return {
     code: 'PROCESS_PAUSED',
     cause: `The address of ${id} accepts connections, but nothing responds: its process is paused or blocked${host ? `, possibly by the ${host}` : ''}, unless a proxy accepts them.${lastSignOf(subject, view)}`,
     next: `Look at the state and CPU use of the process of ${id}. If it is stopped, resume it with SIGCONT. Otherwise check the proxies on the way, or restart it.`,
   };
+}
+
+/** Without a peer that probes it, a pause is certain only for a running process that the observer has started. */
+function ignoresObserver(subject: Subject, view: ClusterView): boolean {
+  const { process, isPortClosed, missingMs = 0 } = subject;
+  const isListening = process?.state === 'running' && !isPortClosed && !isStarting(subject, view);
+  return isListening && missingMs > limits.silentMs;
 }
 
 /** If only the observer reports and all its peers seem paused, its own network is the likelier cause. */
