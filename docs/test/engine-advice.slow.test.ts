@@ -1,4 +1,5 @@
 /** Follows the advice of the READMEs of both engines, and of their guides, while nodes crash and links fail. */
+import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import {
   type ConsensusEngine,
@@ -32,6 +33,13 @@ const engines: readonly Engine[] = [
 ];
 const founders = ['n1', 'n2', 'n3'];
 const seeds = Array.from({ length: 20 }, (_, at) => at + 1);
+
+it('the TypeScript blocks of "Run an engine yourself" are its whole program', () => {
+  const read = (path: string) => readFileSync(new URL(path, import.meta.url), 'utf8');
+  const codeOf = (text: string) => text.split('\n').filter((line) => line !== '' && !line.startsWith('//'));
+  const blocks = read('../guide/run-an-engine.md').match(/(?<=```ts\n).*?(?=```)/gs) ?? [];
+  expect(blocks.flatMap(codeOf)).toEqual(codeOf(read('../examples/engine-counter.ts')));
+});
 
 describe.each(engines)('$name', ({ create, codec }) => {
   it('applies a command once if it is repeated only after the effect none, and no read misses it', () => {

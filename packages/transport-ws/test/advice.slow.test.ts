@@ -1,20 +1,12 @@
 /** Follows the documentation's advice on access and buffers, with restarts, broken connections and concurrent calls. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { createServer as createTlsServer, request, type ServerOptions } from 'node:https';
 import { FaultProxy, reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { createAuthority, issueCertificate } from '../src/certificates.js';
-import type { TransportTls } from '../src/index.js';
-import {
-  bytesOf,
-  closeNodes,
-  portOf,
-  startNode,
-  startPair,
-  type TestNode,
-  untilDown,
-  untilUp,
-} from './test-node.js';
+import { connectTls, type TransportTls } from '../src/index.js';
+import { bytesOf, closeNodes, portOf, startNode, type TestNode, untilDown, untilUp } from './test-node.js';
 
 afterEach(closeNodes);
 
@@ -83,14 +75,45 @@ it('acceptsCertificate keeps out other certificates of the authority, also after
   }
 });
 
-it('concurrent calls get their own answers if the handler returns a copy of its reused buffer', async () => {
-  const { a, b } = await startPair();
-  const reused = new Uint8Array(1);
-  b.transport.handle('echo', ({ payload }) => {
-    reused.set(payload);
-    return new Uint8Array(reused);
+it('a request through connectTls reaches no other server that takes over the port', async () => {
+  const authority = createAuthority({ name: 'authority', days: 1 });
+  const foreign = createAuthority({ name: 'authority', days: 1 });
+  const tlsOf = (name: string, signer = authority): TransportTls => ({
+    ...issueCertificate(signer, { dnsNames: [name], days: 1 }),
+    ca: authority.cert,
   });
+  const port = await reservePorts();
+  const createConnection = () => connectTls(`wss://127.0.0.1:${port}`, tlsOf('a'), { peer: 'b' });
+  const ask = () =>
+    new Promise((resolve) => request({ createConnection }, resolve).on('error', resolve).end());
+  const requestCounts: number[] = [];
+  for (const tls of [tlsOf('b'), tlsOf('c'), tlsOf('b', foreign), tlsOf('b')]) {
+    let requests = 0;
+    const server = createTlsServer(tls as ServerOptions, (_, response) => response.end(`${++requests}`));
+    await once(server.listen(port, '127.0.0.1'), 'listening');
+    await Promise.all([ask(), ask()]);
+    server.closeAllConnections();
+    await once(server.close(), 'close');
+    requestCounts.push(requests);
+  }
+  expect(requestCounts).toEqual([2, 0, 0, 2]);
+});
+
+it('concurrent calls get their own answers from copies of a reused buffer, also after a restart', async () => {
+  const peers = { a: 'ws://127.0.0.1:1', b: `ws://127.0.0.1:${await reservePorts()}` };
+  const a = await startNode('a', { peers });
+  const reused = new Uint8Array(1);
   const questions = [...'0123456789'].map(bytesOf);
-  const answers = await Promise.all(questions.map((question) => a.transport.call('b', 'echo', question)));
-  expect(answers.map((answer) => new Uint8Array(answer))).toEqual(questions);
+  for (let start = 0; start < 2; start++) {
+    const b = await startNode('b', { peers, listen: { port: Number(new URL(peers.b).port) } });
+    b.transport.handle('echo', ({ payload }) => {
+      reused.set(payload);
+      return new Uint8Array(reused);
+    });
+    await untilUp(a, 'b');
+    const answers = await Promise.all(questions.map((question) => a.transport.call('b', 'echo', question)));
+    expect(answers.map((answer) => new Uint8Array(answer))).toEqual(questions);
+    await b.transport.close();
+    await untilDown(a, 'b');
+  }
 });
