@@ -1,15 +1,82 @@
 /** What clients and operators see of a node whose state differs from the others. */
+import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { KvStateMachine } from '@synod/etcd-server/internal';
-import { cleanUp, reservePorts, temporaryDirectory, waitFor } from '@synod/testing/internal/processes';
+import {
+  cleanUp,
+  eventually,
+  reservePorts,
+  temporaryDirectory,
+  waitFor,
+} from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { readFlags } from '../src/config/flags.js';
 import { readNodeOptions } from '../src/config/read-node-options.js';
 import { startNode } from '../src/node/node-host.js';
+import { fetchJson, runSynod } from './cluster-process.js';
 import { adviceAt, runPrinted } from './printed-commands.js';
 
+const ids = ['n1', 'n2', 'n3'];
+
 it('a diverged node is unhealthy and refuses stale reads until "synod resync" has repaired it', async () => {
-  const ids = ['n1', 'n2', 'n3'];
+  const { urlWhere, put } = await startCluster(1000);
+  // The first node that applies the command loses it.
+  const { apply } = KvStateMachine.prototype;
+  vi.spyOn(KvStateMachine.prototype, 'apply').mockImplementationOnce(apply.bind(new KvStateMachine()));
+  await put('lost');
+  const url = await urlWhere('/v1/health', /STATE_DIVERGED/);
+  const statuses = () =>
+    Promise.all(
+      ['health', 'kv/lost?consistency=stale'].map(
+        async (target) => (await fetch(`${url}/v1/${target}`)).status,
+      ),
+    );
+  expect(await statuses()).toEqual([503, 503]);
+  await put('meanwhile');
+  const forwarded = await fetch(`${url}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' });
+  expect(await forwarded.text()).toContain('corrupt cluster');
+  await runPrinted('resync', await adviceAt(url, 'STATE_DIVERGED'));
+  await put('next');
+  await expect.poll(statuses, { timeout: 20_000 }).toEqual([200, 200]);
+});
+
+it('a state is kept by deleting diverged.mark, if the only node that has not diverged is lost', async () => {
+  // With a snapshot after each command, a restart repairs no state.
+  const { data, nodes, start, put } = await startCluster(1);
+  // Each node stores another value.
+  const { apply } = KvStateMachine.prototype;
+  let count = 0;
+  vi.spyOn(KvStateMachine.prototype, 'apply').mockImplementation(function (
+    this: KvStateMachine,
+    index,
+    command,
+  ) {
+    const at = Buffer.from(command).indexOf('value');
+    return apply.call(this, index, at < 0 ? command : Buffer.from(command).fill(`${count++}`, at, at + 1));
+  });
+  await put('different');
+  const markOf = (id: string) => path.join(data, id, 'diverged.mark');
+  const marked = () => ids.filter((id) => fs.existsSync(markOf(id)));
+  await waitFor('two marks', async () => marked().length === 2);
+  vi.restoreAllMocks();
+  const [kept = '', other = ''] = marked();
+  const lost = ids.find((id) => !marked().includes(id)) ?? '';
+  for (const id of [lost, kept, other]) await nodes[ids.indexOf(id)]?.host.close();
+
+  fs.rmSync(markOf(kept));
+  nodes.splice(0, nodes.length, ...(await Promise.all([kept, other].map(start))));
+  const [keptUrl = '', otherUrl = ''] = nodes.flatMap(({ clientUrls }) => clientUrls);
+  const read = (url: string) => eventually(() => fetchJson<{ value: string }>(`${url}/v1/kv/different`));
+  const { value } = await read(keptUrl);
+  expect(value).toMatch(/^\dalue$/);
+  const run = (...args: string[]) => waitFor(args.join(' '), async () => (await runSynod(args)).code === 0);
+  await run('member', 'remove', lost, '--endpoint', keptUrl);
+  await run('resync', '--endpoint', otherUrl);
+  await put('next');
+  for (const url of [otherUrl, keptUrl]) expect(await read(url)).toMatchObject({ value });
+});
+
+async function startCluster(snapshotEntries: number) {
   const data = await temporaryDirectory('diverged');
   const port = await reservePorts(ids.length);
   const peers = ids.map((id, at) => `${id}=ws://127.0.0.1:${port + at}`).join();
@@ -17,16 +84,14 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
     '--cluster=orders',
     `--peers=${peers}`,
     '--client-listen=0',
-    '--snapshot-entries=1000',
+    `--snapshot-entries=${snapshotEntries}`,
     '--retained-entries=1000',
   ];
-  const nodes = await Promise.all(
-    ids.map(async (id) =>
-      startNode(
-        await readNodeOptions(await readFlags('node', [...flags, '--id', id, '--data', path.join(data, id)])),
-      ),
-    ),
-  );
+  const start = async (id: string) =>
+    startNode(
+      await readNodeOptions(await readFlags('node', [...flags, '--id', id, '--data', path.join(data, id)])),
+    );
+  const nodes = await Promise.all(ids.map(start));
   onTestFinished(async () => {
     vi.restoreAllMocks();
     await Promise.all(nodes.map((node) => node.host.close()));
@@ -47,22 +112,5 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
   await put('first');
   for (const clientUrl of nodes.flatMap(({ clientUrls }) => clientUrls))
     await expect.poll(async () => (await fetch(`${clientUrl}/v1/kv/first`)).status).toBe(200);
-  // The first node that applies the command loses it.
-  const { apply } = KvStateMachine.prototype;
-  vi.spyOn(KvStateMachine.prototype, 'apply').mockImplementationOnce(apply.bind(new KvStateMachine()));
-  await put('lost');
-  const url = await urlWhere('/v1/health', /STATE_DIVERGED/);
-  const statuses = () =>
-    Promise.all(
-      ['health', 'kv/lost?consistency=stale'].map(
-        async (target) => (await fetch(`${url}/v1/${target}`)).status,
-      ),
-    );
-  expect(await statuses()).toEqual([503, 503]);
-  await put('meanwhile');
-  const forwarded = await fetch(`${url}/v3/kv/put`, { method: 'POST', body: '{"key":"YQ=="}' });
-  expect(await forwarded.text()).toContain('corrupt cluster');
-  await runPrinted('resync', await adviceAt(url, 'STATE_DIVERGED'));
-  await put('next');
-  await expect.poll(statuses, { timeout: 20_000 }).toEqual([200, 200]);
-});
+  return { data, nodes, start, urlWhere, put };
+}
