@@ -34,7 +34,7 @@ describe.each(engineNames)('with %s', (engine) => {
     const tokens: number[] = [];
     const runTask = (id: string) => {
       const node = nodes.node(id);
-      node.whileLeading(async () => tokens.push((await node.propose(add(1))).index));
+      node.whileLeading(() => void node.propose(add(1)).then(({ index }) => tokens.push(index)));
     };
     for (const id of ids) runTask(id);
     await nodes.until(() => tokens.length === 1);
