@@ -59,6 +59,7 @@ test('a change of the authority and then of the tokens locks out the thief of bo
   await expect.poll(writeEverywhere).toEqual([200, 200, 200, 200]);
   const overheard = await addSpies(cluster);
   await expect.poll(() => [...overheard]).toEqual([`Bearer ${token}`]);
+  await cluster.printed(3, 'the gateway ignores the member http,');
 
   await changeAuthority(cluster);
   for (const step of await stepsOf('security', 'Change the tokens')) {
@@ -276,6 +277,11 @@ class Cluster {
       }),
     };
     return new Subprocess(['sh', '-c', script], { cwd: this.#home, env }).result();
+  }
+
+  /** Waits until a server has printed a text. */
+  async printed(at: number, text: string): Promise<void> {
+    await (this.#servers[at] ?? expect.fail()).printed(text);
   }
 
   async crash(at: number): Promise<void> {
