@@ -194,7 +194,7 @@ describe('a node that was started on a wrong directory', () => {
 
   it.each([
     ['OTHER_EPOCH', 'put its earlier directory back'],
-    ['DATA_LOST', 'with its old directory'],
+    ['DATA_LOST', 'with its own directory'],
   ])('votes again with its own directory, as the finding %s advises', async (code, advice) => {
     const scratch = await temporaryDirectory('wrong');
     const directory = path.join(cluster.data, 'n3');

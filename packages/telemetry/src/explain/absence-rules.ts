@@ -142,7 +142,7 @@ function lostData({ id }: Subject, view: ClusterView): Cause {
   return {
     code: 'DATA_LOST',
     cause: `${id} was started with an empty or different data directory. Its peers refuse it, because it no longer knows how it voted.`,
-    next: `Start ${id} with its old directory. If that is gone, ${first}${adviceFor(view).replace(id)}`,
+    next: `Start ${id} with its own directory, never an older copy. If that is gone, ${first}${adviceFor(view).replace(id)}`,
   };
 }
 
