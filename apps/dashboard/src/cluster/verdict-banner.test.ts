@@ -1,8 +1,8 @@
 /** The order of the banner's findings, and the length of its headlines. */
 import { type ComponentChildren, toChildArray } from 'preact';
 import { expect, it } from 'vitest';
-import type { ExplainDocument } from '../gateway/documents.js';
-import { splitHeadline, VerdictBanner } from './verdict-banner.js';
+import type { ExplainDocument, Finding } from '../gateway/documents.js';
+import { FindingBadge, splitHeadline, VerdictBanner } from './verdict-banner.js';
 
 it('lists critical findings first, and otherwise keeps their order', () => {
   const severities = ['warning', 'critical', 'warning', 'critical'];
@@ -10,6 +10,14 @@ it('lists critical findings first, and otherwise keeps their order', () => {
   const diagnosis = { verdict: 'degraded', findings, history: [] } as unknown as ExplainDocument;
   const shown = findingsIn(VerdictBanner({ diagnosis, isLost: false }));
   expect(shown).toEqual([1, 3, 0, 2].map((at) => findings[at]));
+});
+
+it.each([
+  ['critical', 'node down'],
+  ['warning', 'node restarted'],
+])('labels a %s NODE_DOWN as "%s"', (severity, label) => {
+  const finding = { code: 'NODE_DOWN', severity } as Finding;
+  expect(FindingBadge({ finding }).props.children).toBe(label);
 });
 
 const sentenceOf = (length: number) => `${'x'.repeat(length - 1)}.`;

@@ -34,7 +34,10 @@ export function displayedStateOf(
   findings: readonly Finding[],
 ): DisplayedState {
   const isFound = (...codes: string[]) =>
-    findings.some(({ code, nodes }) => codes.includes(code) && nodes.includes(node.id));
+    findings.some(
+      ({ code, severity, nodes }) =>
+        codes.includes(code) && severity === 'critical' && nodes.includes(node.id),
+    );
   if (faults.some(({ id }) => id === `pause-${node.id}`)) return 'paused';
   const { state, engine } = node.status ?? {};
   if (node.reachable) return state === 'starting' || state === 'failed' ? state : (engine?.role ?? 'unknown');
