@@ -68,7 +68,9 @@ it.concurrent.for([
       return response.status;
     };
     const causes = async () => {
-      test.expect([await ask(path), await ask('/favicon.ico')]).toEqual([404, 404]);
+      test
+        .expect([await ask('/v2/_catalog'), await ask(path), await ask('/favicon.ico')])
+        .toEqual([404, 404, 404]);
       const { findings } = await store.explain();
       return findings.filter(({ code }) => code === 'CLIENTS_REFUSED').map(({ cause }) => cause);
     };

@@ -64,6 +64,12 @@ it('tells apart two clusters that were founded with the same options', async () 
   });
 });
 
+it('tells them apart by name if one epoch has no random part', async () => {
+  const other = await answering(200, { state: 'running', cluster: 'other', configuration: { epoch: '0' } });
+  const { findings } = await check([await found(), other]);
+  expect(findings).toMatchObject([{ code: 'ENDPOINTS_DIFFER', severity: 'critical' }]);
+});
+
 it('does so too if the first cluster has another fault', async () => {
   const fault = { code: 'NO_QUORUM' } as Finding;
   const urls = [await found(), await found()];

@@ -11,6 +11,8 @@ interface Answer {
   readonly url: string;
   /** The answer in words, for the evidence. */
   readonly fact: string;
+  /** The name of its cluster. */
+  readonly cluster?: string | undefined;
   /** The epoch of its cluster, which differs even between clusters with the same options; absent while unknown. */
   readonly epoch?: string | undefined;
   /** Whether it gives no status, or is no longer a member. */
@@ -45,7 +47,7 @@ async function ask(url: string, flags: EndpointFlags): Promise<Answer> {
     const { id, cluster, configuration, removed = false } = document;
     const epoch = configuration?.epoch;
     const fact = `${id} ${removed ? 'was removed from' : 'belongs to'} cluster ${cluster}, epoch ${epoch ?? 'unknown'}`;
-    return { url, fact, epoch, isUnusable: removed };
+    return { url, fact, cluster, epoch, isUnusable: removed };
   } catch (error) {
     const isStarting = isSynodError(error) && error.code === 'STARTING';
     return { url, fact: describeThrown(error), isUnusable: !isStarting };
@@ -53,7 +55,9 @@ async function ask(url: string, flags: EndpointFlags): Promise<Answer> {
 }
 
 function differentClusters(answers: readonly Answer[]): Finding | undefined {
-  if (!answers.some((one) => answers.some((other) => epochsDiffer(one.epoch, other.epoch)))) return undefined;
+  const names = new Set(answers.flatMap(({ cluster }) => cluster ?? []));
+  const doEpochsDiffer = answers.some((one) => answers.some((other) => epochsDiffer(one.epoch, other.epoch)));
+  if (names.size <= 1 && !doEpochsDiffer) return undefined;
   return {
     code: 'ENDPOINTS_DIFFER',
     severity: 'critical',
