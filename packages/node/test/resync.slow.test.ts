@@ -73,7 +73,7 @@ class Cluster extends AddressedNodes {
   }
 }
 
-const lacksC = /voter c has not been compared.*start that voter, or remove it/;
+const lacksC = /voter c has not been compared.*start that voter.*Remove it only if it is lost/;
 
 describe('a resync while the leader is wrong and a voter is down', () => {
   it('is refused, also after a restart, until that voter has decided which state is correct', async () => {

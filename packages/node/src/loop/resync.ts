@@ -88,7 +88,7 @@ function describeMissing(missing: readonly NodeId[], connected: readonly NodeId[
       : [`voters ${named.join(', ')} have`, 'each of them'];
   const remedy =
     absent.length > 0
-      ? `start ${each}, or remove it if it is lost for good ("synod member remove ${absent[0]}")`
+      ? `start ${each} or restore its connection to this node. Remove it only if it is lost for good ("synod member remove ${absent[0]}")`
       : `${each} is connected, so let it catch up, and pause the writes if necessary`;
   return `${voters} not been compared, and no majority has confirmed the state of the leader ${leader}: ${remedy}. Then try again`;
 }
