@@ -1,7 +1,7 @@
-/** Follows the docstrings of `retry` and `whileLeading` while the leader changes. */
-import { describe, expect, it } from 'vitest';
+/** Follows the docstrings of `retry`, `whileLeading` and `OutcomeUnknownError` while the leader changes. */
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { AddressedNodes } from './addressed-nodes.js';
-import { add } from './counter.js';
+import { add, Counter } from './counter.js';
 import { engineNames } from './engines.js';
 
 const ids = ['a', 'b', 'c'];
@@ -27,6 +27,31 @@ describe.each(engineNames)('with %s', (engine) => {
     await nodes.ended(node.retry(attempt));
     expect(attempts).toBeGreaterThan(1);
     expect(await nodes.write('c')).toBe(3);
+  });
+
+  it('a command that expects a version takes effect once, if it is repeated after a lost answer and an election', async () => {
+    const nodes = await ledByA();
+    // The version of the counter is its number of commands. A second byte holds the version that a command expects.
+    const { apply } = Counter.prototype;
+    const spy = vi.spyOn(Counter.prototype, 'apply');
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementation(function (this: Counter, index, command) {
+      const [, expected = this.commands] = command;
+      if (expected !== this.commands) return { total: this.total, commands: this.commands };
+      return apply.call(this, index, command);
+    });
+    const command = Uint8Array.of(10, 1);
+    nodes.isMute = (id) => id !== 'a';
+    const outcome = nodes.node('a').propose(command, { timeoutMs: 100 });
+    expect(await nodes.ended(outcome.catch((error: unknown) => error))).toMatchObject({
+      code: 'OUTCOME_UNKNOWN',
+    });
+
+    nodes.crash('a');
+    nodes.isMute = () => false;
+    expect(await nodes.write('b')).toBe(12);
+    await nodes.eventually(() => nodes.node('b').submit(command));
+    expect(await nodes.write('c')).toBe(13);
   });
 
   it('tokens from the log order the tasks of leaders, after a partition and after a restart', async () => {
