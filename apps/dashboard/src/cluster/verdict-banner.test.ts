@@ -26,10 +26,14 @@ it.each<[string, string[], string[]]>([
   ['160 characters', [sentenceOf(100), sentenceOf(59)], []],
   ['161 characters', [sentenceOf(100)], [sentenceOf(60)]],
   ['a short sentence after a folded one', [sentenceOf(100)], [sentenceOf(100), sentenceOf(10)]],
-  ['a first sentence that is too long', [sentenceOf(200)], [sentenceOf(10)]],
   ['numbers and addresses', [sentenceOf(140)], ['10.0.0.7 has waited for 2.5 s.']],
 ])('keeps whole sentences in the headline and folds the rest: %s', (_, shown, folded) => {
   expect(splitHeadline([...shown, ...folded].join(' '))).toEqual([shown.join(' '), folded]);
+});
+
+it('cuts a first sentence that is too long after a word, and keeps it whole in the rest', () => {
+  const sentences = [`${'x'.repeat(150)} ${sentenceOf(20)}`, sentenceOf(10)];
+  expect(splitHeadline(sentences.join(' '))).toEqual([`${'x'.repeat(150)}…`, sentences]);
 });
 
 function findingsIn(children: ComponentChildren): unknown[] {
