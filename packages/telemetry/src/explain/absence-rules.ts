@@ -118,9 +118,11 @@ function presentAbsence(subject: Subject, view: ClusterView): Cause | Note | und
 }
 
 /** Notes that some links to a node are missing only because it has just started or resumed. */
-function stillConnecting({ id, status, process, links }: Subject, { leader }: ClusterView): Note | undefined {
+function stillConnecting({ id, process, links }: Subject, view: ClusterView): Note | undefined {
   const missing = links.filter((link) => !carries(link));
-  if (status !== undefined || leader === undefined || missing.length === 0) return undefined;
+  // The status of a starting node has no links yet. Once it has, both ends show whether a link is broken.
+  const reportsLinks = view.links.some(({ from }) => from === id);
+  if (reportsLinks || view.leader === undefined || missing.length === 0) return undefined;
   // A process that the observer has started is behind no proxy, so a silent probe of it is merely outdated.
   const isExpected = ({ absence, silentMs, probe }: Link) =>
     (process !== undefined && probe?.result === 'silent') ||
