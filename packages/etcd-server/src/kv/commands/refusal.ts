@@ -22,6 +22,6 @@ export const refusalReasons = {
   LEASE_EXISTS: 'a lease with this id exists: use another id',
   NO_SPACE:
     'the quota is exceeded or the NOSPACE alarm is active: delete keys. "synod explain" shows any further step',
-  CORRUPT: 'the CORRUPT alarm is active: replace the member whose state differs, and clear the alarm',
+  CORRUPT: 'the CORRUPT alarm is active: remove the member whose state differs, and clear the alarm',
   METADATA_CHANGED: 'the metadata has changed since the command was created: create the command again',
 };
