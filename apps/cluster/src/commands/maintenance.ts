@@ -63,8 +63,10 @@ export function addResyncCommand(program: Command): void {
       'after',
       `
 Use this for a node whose status says that its state differs from the others. --endpoint is the address of that node, not of
-the gateway. The node continues to vote meanwhile. Raft only: with Multi-Paxos, restart the node instead, or replace it.
+the gateway. The node continues to vote meanwhile. The command works only with Raft.
 The node refuses while a voter has not been compared and no majority has confirmed the leader's state.
+The state that is replaced can be the correct one, so follow "When replicas hold different states" in the guide
+"Running a cluster".
 
 Example:
   $ synod resync --endpoint http://127.0.0.1:8703`,
