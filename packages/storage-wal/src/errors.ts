@@ -101,8 +101,8 @@ export class StorageLostError extends SynodError {
       code: 'STORAGE_LOST',
       message:
         `${directory} was changed while the node was running: ${what}. If the files were only renamed, rename them ` +
-        'back before the node restarts; a copy can lack writes. Otherwise replace the node ("synod member replace OLD NEW"), or ' +
-        'restore a backup ("synod restore FILE --data DIR") if it was the only member',
+        'back before the node restarts; a copy can lack writes. Otherwise see "Disaster recovery" in the guide ' +
+        '"Backup, restore and disaster recovery"',
       effect: 'unknown',
     });
   }

@@ -16,9 +16,10 @@ export type WalVerdict = 'whole' | 'torn' | 'corrupt';
 /**
  * Type of a finding.
  *
- * - `tornTail`: a torn write, safe to cut off; see {@link WalVerdict}.
+ * - `tornTail`: a torn write; see {@link WalVerdict}.
  * - `corruption`: acknowledged data is damaged or missing.
- * - `leftover`: a file that a crash left unfinished, or that is no longer needed; safe to delete.
+ * - `leftover`: a file that a crash left unfinished, or that a newer one has replaced. If the newer one is damaged,
+ *   the leftover can hold the only intact copy of acknowledged data.
  */
 export type WalFindingKind = 'tornTail' | 'corruption' | 'leftover';
 
