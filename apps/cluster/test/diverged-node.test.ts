@@ -40,6 +40,51 @@ it('a diverged node is unhealthy and refuses stale reads until "synod resync" ha
   await expect.poll(statuses, { timeout: 20_000 }).toEqual([200, 200]);
 });
 
+it('the copy keeps the state that "synod resync" replaces, also if another node restarts', async () => {
+  // With a snapshot after each command, a restart repairs no state.
+  const { data, nodes, start, urlWhere, put } = await startCluster(1);
+  const { apply } = KvStateMachine.prototype;
+  vi.spyOn(KvStateMachine.prototype, 'apply').mockImplementationOnce(function (
+    this: KvStateMachine,
+    index,
+    command,
+  ) {
+    const changed = Buffer.from(command);
+    changed.write('other', changed.indexOf('value'));
+    return apply.call(this, index, changed);
+  });
+  await put('key');
+  const firstUrl = await urlWhere('/v1/health', /STATE_DIVERGED/);
+  expect(await adviceAt(firstUrl, 'STATE_DIVERGED')).toMatch(/restart.*stop.*copy.*start it again.*resync/);
+  const restart = async (at: number, whileStopped?: () => void) => {
+    await nodes[at]?.host.close();
+    whileStopped?.();
+    nodes[at] = await start(ids[at] ?? '');
+  };
+  const diverged = nodes.findIndex(({ clientUrls }) => clientUrls.includes(firstUrl));
+  const id = ids[diverged] ?? '';
+  const directory = path.join(data, id);
+  const copy = path.join(data, 'copy');
+  await restart(diverged);
+  await urlWhere('/v1/health', /STATE_DIVERGED/);
+  await restart(diverged, () => fs.cpSync(directory, copy, { recursive: true }));
+  await restart((diverged + 1) % ids.length);
+
+  const url = await urlWhere('/v1/health', /STATE_DIVERGED/);
+  await eventually(async () => runPrinted('resync', await adviceAt(url, 'STATE_DIVERGED')));
+  await put('next');
+  const read = (at: number) => eventually(() => fetchJson(`${nodes[at]?.clientUrls[0]}/v1/kv/key`));
+  for (const at of ids.keys()) expect(await read(at)).toMatchObject({ value: 'value' });
+
+  await Promise.all(nodes.map((node) => node.host.close()));
+  fs.rmSync(directory, { recursive: true });
+  fs.renameSync(copy, directory);
+  fs.rmSync(path.join(directory, 'diverged.mark'));
+  expect(await runSynod(['recover-quorum', '--data', directory, '--yes'])).toMatchObject({ code: 0 });
+  nodes[diverged] = await start(id);
+  expect(await read(diverged)).toMatchObject({ value: 'other' });
+});
+
 it('a state is kept by deleting diverged.mark, if the only node that has not diverged is lost', async () => {
   // With a snapshot after each command, a restart repairs no state.
   const { data, nodes, start, put } = await startCluster(1);
