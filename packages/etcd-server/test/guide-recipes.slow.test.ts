@@ -21,6 +21,24 @@ it('a repeated write is applied once, although its answer was lost and its key w
   expect(attempts.filter(({ succeeded }) => succeeded)).toHaveLength(1);
 });
 
+it('a key whose write lost its answer lasts as long as its session, which expires in a partition', async () => {
+  const link = losingAnAnswer();
+  const client = open(link);
+  const session = await client.session();
+  const write = () => client.txn({ write: [client.keys('online/').putting('ann', true, { session })] });
+  await expect(write()).rejects.toMatchObject({ effect: 'unknown' });
+  const online = open().keys('online/');
+  await pass(30);
+  expect([session.isAlive, (await online.get('ann'))?.value]).toEqual([true, true]);
+  link.isCut = true;
+  await pass(10);
+  expect(session.isAlive).toBe(false);
+  await expireLeases();
+  link.isCut = false;
+  await expect(write()).rejects.toMatchObject({ code: 'SESSION_LOST' });
+  expect(await online.get('ann')).toBeUndefined();
+});
+
 it.each<[string, (client: Client, work: (holder: Holder) => Promise<unknown>) => Promise<unknown>]>([
   ['lock', (client, work) => client.withLock('job', work)],
   ['leader', (client, work) => client.lead('job', work)],
