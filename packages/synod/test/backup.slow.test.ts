@@ -18,6 +18,7 @@ const notes = machine({
       return context.index;
     },
     later: (_, text: string, context) => context.after(300, 'remind', text),
+    isCurrent: (_, token: number, { leaderToken }) => token === leaderToken,
   },
 });
 
@@ -65,6 +66,24 @@ it('a restored cluster has the state, timers and keys, and never repeats a fenci
 
   await using second = await openRestored('second', 'paxos');
   expect(await second.commands.add('newer')).toBeGreaterThan(next);
+});
+
+it('a handler refuses the token of a leader that was elected after the backup', async () => {
+  const openOld = () => open({ machine: notes, id: 'n1', directory: at('old') });
+  const tokenOf = (node: Awaited<ReturnType<typeof openOld>>) =>
+    new Promise<number>((resolve) => node.whileLeading(({ token }) => resolve(token)));
+  await using old = await openOld();
+  await old.commands.add('kept');
+  await old.backup(at('backup'));
+  await old.close();
+  await using restarted = await openOld();
+  const lost = await tokenOf(restarted);
+
+  await using restored = await openRestored('restored');
+  const next = await tokenOf(restored);
+  expect(next).toBeGreaterThan(lost);
+  expect(await restored.commands.isCurrent(lost)).toBe(false);
+  expect(await restored.commands.isCurrent(next)).toBe(true);
 });
 
 it('a restored cluster of three replicates, and refuses the event positions of the old one', async () => {

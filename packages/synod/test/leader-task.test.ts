@@ -23,6 +23,8 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
     expect(next.token).toBeGreaterThan(old.token);
     expect(await cluster.node(next.id).commands.isCurrent(old.token)).toBe(false);
     await vi.waitUntil(() => old.signal.aborted, 10_000);
+    cluster.heal();
+    expect(await cluster.node(old.id).commands.isCurrent(old.token)).toBe(false);
   });
 
   it('tasks share a token that grows with a restart, and are aborted as soon as close is called', async () => {
@@ -41,10 +43,13 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
     expect(runs[0]?.signal.aborted).toBe(true);
     await pass(3000);
     await closed;
-    (await start('n1', fenced)).whileLeading((run) => runs.push(run));
+    const second = await start('n1', fenced);
+    second.whileLeading((run) => runs.push(run));
     await pass(3000);
     expect(runs).toHaveLength(3);
     expect(runs[2]?.token).toBeGreaterThan(token);
+    expect(await second.commands.isCurrent(token)).toBe(false);
+    expect(await second.commands.isCurrent(runs[2]?.token ?? 0)).toBe(true);
   });
 });
 
