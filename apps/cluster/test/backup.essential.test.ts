@@ -116,7 +116,7 @@ function revisionIn({ stdout }: Exited): number {
 }
 
 describe('a restored cluster', () => {
-  it('runs without its third node, and refuses a node of another cluster with the same id', async () => {
+  it('runs without its third node, refuses a foreign node with that id, and keeps its revisions after a crash', async () => {
     const golden = await fs.readFile(new URL('./golden/backup-v1.hex', import.meta.url), 'utf8');
     const file = inFolder('a.backup');
     await fs.writeFile(file, Buffer.from(golden.replaceAll('\n', ''), 'hex'));
@@ -150,6 +150,17 @@ describe('a restored cluster', () => {
     }>(await fetch(`${foreignUrl}/v1/status`));
     expect(status.engine?.leader).toBeUndefined();
     expect(status.engine?.lastIndex).toBe(5);
+
+    await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
+    startNode('n2', inFolder('new/n2'));
+    const [, restarted] = await startNode('n1', inFolder('new/n1')).printed(clientsAt);
+    const colorAt = (revision: number) => {
+      const body = JSON.stringify({ key: btoa('color'), revision });
+      return eventually(() => fetchJson(`${restarted}/v3/kv/range`, { method: 'POST', body }));
+    };
+    // The backup ends at revision 4.
+    expect(await colorAt(4)).toMatchObject({ kvs: [{ value: btoa('green'), mod_revision: '2' }] });
+    expect(await colorAt(5)).toMatchObject({ kvs: [{ value: btoa('red'), mod_revision: '5' }] });
   });
 });
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { connect, embed, type Lock } from '@synod/etcd-server';
 import {
   cleanUp,
+  eventually,
   reserveAddress,
   reservePorts,
   runCommand,
@@ -172,26 +173,37 @@ async function expectToFollow(old: Lock, etcd: string, expected: readonly string
 }
 
 test.runIf(process.env.SYNOD_LONG)(
-  'a stopped store moves only from the disks of a majority, and a frozen one can be used again (needs --long)',
+  'a stopped store moves only from the disks of a majority, and a frozen one can be used again after an election (needs --long)',
   async () => {
     const [etcd, { data, port, peers, source }] = await Promise.all([startEtcd(), cluster()]);
     const serve = { port, operatorToken: token };
-    const stores = await Promise.all(
-      ids.map((id) => embed({ id, directory: join(data, id), peers, ...(id === 'n1' && { serve }) })),
-    );
+    const open = (id: string) =>
+      embed({ id, directory: join(data, id), peers, ...(id === 'n1' && { serve }) });
+    const stores = await Promise.all(ids.map(open));
     let lastToken = 0;
     try {
-      const { client } = stores[1] ?? expect.fail();
+      const leader = await waitFor('a leader', () => stores[0]?.leader);
+      const { client } = stores[leader === 'n2' ? 2 : 1] ?? expect.fail();
       const flags = client.keys('flags/');
       await flags.put('dark', false);
+      const held = await client.lock('job', { ttlMs: 3000 });
       expect(await runSynod(['export', '--freeze', 'http://127.0.0.1:1', ...source])).toMatchObject({
         code: 1,
         stdout: expect.not.stringContaining('freezing'),
       });
       expect((await runSynod(['export', '--freeze', join(data, 'snapshot.db'), ...source])).code).toBe(0);
       await expect(flags.delete('dark', { timeoutMs: 200 })).rejects.toMatchObject({ code: 'TIMED_OUT' });
-      const frozen = (await stores[0]?.explain())?.findings.find(({ code }) => code === 'FROZEN');
-      await runPrinted('export --unfreeze', frozen?.next, ...source);
+      // The leader restarts while the store is frozen.
+      await stores[ids.indexOf(leader)]?.close();
+      const restarted = await open(leader);
+      stores[ids.indexOf(leader)] = restarted;
+      await waitFor('the loss of the lock', () => held.signal.aborted);
+      const frozen = await waitFor('the finding FROZEN', async () =>
+        (await stores[0]?.explain())?.findings.find(({ code }) => code === 'FROZEN'),
+      );
+      await eventually(() => runPrinted('export --unfreeze', frozen.next, ...source));
+      const next = await restarted.client.withLock('job', ({ token }) => token, { timeoutMs: 60_000 });
+      expect(next).toBeGreaterThan(held.token);
       expect((await flags.get('dark'))?.value).toBe(false);
       await Promise.all(Array.from({ length: 1500 }, () => flags.put('dark', true)));
       lastToken = await client.withLock('job', ({ token }) => token);

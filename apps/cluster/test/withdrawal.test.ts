@@ -1,6 +1,6 @@
 /**
- * Follows the security guide to lock out a thief who stays active throughout, at the nodes and at the gateway. In each
- * test, a node also crashes.
+ * Follows the security guide to lock out a thief who stays active throughout, at the nodes and at the gateway, and to
+ * renew certificates. In each test, a node also crashes.
  */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -28,6 +28,20 @@ const tlsFlags = '--cert node.pem --key node.key --cacert ca.pem';
 const peerTlsFlags = '--peer-cert node.pem --peer-key node.key --peer-ca ca.pem';
 
 afterEach(cleanUp);
+
+test('renewed certificates work on the running servers, and on a node that was down', long, async () => {
+  const cluster = await Cluster.start(`${tlsFlags} --client-ca ca.pem`, peerTlsFlags);
+  await cluster.operate('cp -R secrets old');
+  const [renew = ''] = await stepsOf('security', 'Renew the certificates');
+
+  await cluster.crash(2);
+  await cluster.operate(renew);
+  for (const id of ids) expect(cluster.read(`secrets/${id}.pem`)).not.toBe(cluster.read(`old/${id}.pem`));
+  await cluster.restart(2);
+
+  await expectLoaded(cluster);
+  await cluster.expectWorking();
+});
 
 test('a change of the authority disconnects the thief of its key', long, async () => {
   const cluster = await Cluster.start(`${tlsFlags} --client-ca ca.pem`, peerTlsFlags);
@@ -123,12 +137,17 @@ async function changeAuthority(cluster: Cluster): Promise<void> {
     if (at === 1) await cluster.crash(2);
     await cluster.operate(step);
     if (at === 1) await cluster.restart(2);
-    for (const [server, id] of ids.entries()) {
-      const { serialNumber } = new X509Certificate(cluster.read(`secrets/${id}.pem`));
-      await expect.poll(() => presentedAt(cluster.port(server)), { interval: 500 }).toBe(serialNumber);
-    }
+    await expectLoaded(cluster);
   }
   await cluster.restartAll();
+}
+
+/** Waits until each server presents its latest certificate. */
+async function expectLoaded(cluster: Cluster): Promise<void> {
+  for (const [server, id] of ids.entries()) {
+    const { serialNumber } = new X509Certificate(cluster.read(`secrets/${id}.pem`));
+    await expect.poll(() => presentedAt(cluster.port(server)), { interval: 500 }).toBe(serialNumber);
+  }
 }
 
 /** Returns the serial number of the certificate at a port. */
