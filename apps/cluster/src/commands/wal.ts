@@ -45,7 +45,7 @@ Reads the identity, every batch of the log and every snapshot of a stopped node.
                 acknowledged only when their batch is durable. The node removes it at the next start.
   corruption    Acknowledged data is damaged or missing. With three or more voters, the node repairs it from its peers
                 when it starts. Without an intact majority, use synod recover-quorum, or restore a backup.
-  leftover      An incomplete file that a crash left. The node removes it at the next start.
+  leftover      An incomplete or replaced file that a crash left. The node removes it when it is no longer needed.
 
 Exit codes: 0 intact, 19 torn tail, 10 corruption, 13 a node is running on it, 2 not the directory of a node.
 

@@ -154,13 +154,18 @@ export interface RecoveredSnapshots {
  * it is durable, so damage cannot come from a torn write. Damage is an error: using an older snapshot instead would
  * silently lose the changes made between the two snapshots.
  *
- * @throws {@link StorageCorruptError} when the header or the trailer is damaged.
+ * If a crash has left an older snapshot, all chunks of the newest are checked too. The older one is about to be deleted,
+ * and could be the only intact one.
+ *
+ * @throws {@link StorageCorruptError} when a checked part is damaged.
  */
 export async function recoverSnapshots(fileSystem: FileSystem): Promise<RecoveredSnapshots> {
   const { newest, older, unfinished } = await listSnapshots(fileSystem);
   const leftovers = [...unfinished, ...older.map(snapshotPath)];
   if (newest === undefined) return { newest, leftovers };
   const file = snapshotPath(newest);
+  const damage = older.length > 0 ? await verifySnapshot(fileSystem, file) : undefined;
+  if (damage !== undefined) throw damage;
   const { meta } = await withFile(fileSystem, file, 'existing', (handle) => readerOf(handle, file));
   return { newest: meta, leftovers };
 }
