@@ -15,7 +15,7 @@ export interface Holder {
  */
 export const tooManyResponses = new RpcError(
   status.unavailable,
-  'the memory for unread responses is exhausted: a write may have taken effect',
+  'the memory for unread responses is exhausted: if the call was a write, it may have taken effect',
 );
 
 /** A call may always hold this many bytes, so small calls succeed while the budget is exhausted. */
