@@ -31,7 +31,7 @@ export interface SocketProvider {
  * @throws InvalidArgumentError that names the first invalid option.
  */
 export function createSocketTransport(
-  options: Omit<WebSocketTransportOptions, 'listen' | 'token' | 'tls' | 'onRequest'>,
+  options: Omit<WebSocketTransportOptions, 'listen' | 'token' | 'tls' | 'insecureAllowAnyPeer' | 'onRequest'>,
   sockets: SocketProvider,
 ): WebSocketTransport {
   parseKnown(options, 'options', portableOptionNames);

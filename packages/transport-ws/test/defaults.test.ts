@@ -1,10 +1,15 @@
 /** A transport with few options, and two nodes whose options differ. */
 import { getEventListeners } from 'node:events';
+import { createServer } from 'node:http';
 import { ManualClock } from '@synod/core/memory';
 import { reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createAuthority, issueCertificate } from '../src/certificates.js';
-import { createWebSocketTransport } from '../src/index.js';
+import {
+  createWebSocketTransport,
+  UnprotectedTransportError,
+  type WebSocketTransportOptions,
+} from '../src/index.js';
 import {
   bytesOf,
   closeNodes,
@@ -40,6 +45,23 @@ it.each([
   ['wss://localhost/synod', 'set tls, or set listen'],
 ])('a node does not listen at %s by default', (address, remedy) => {
   expect(() => createWebSocketTransport({ id: 'a', peers: { a: address } })).toThrow(remedy);
+});
+
+it.each<[string, Partial<WebSocketTransportOptions>]>([
+  ['0.0.0.0', { listen: { host: '0.0.0.0', port: 0 } }],
+  ['::', { listen: { port: 0, additional: [{ host: '::', port: 0 }] } }],
+  ['node.example', { listen: { host: 'node.example', port: 0 } }],
+  ['proxy.example', { listen: { port: 0 }, peers: { a: 'wss://proxy.example/peers' } }],
+  ['the path /peers', { listen: { server: createServer(), path: '/peers' } }],
+])('a node that others can reach at %s needs a token or insecureAllowAnyPeer', (place, exposed) => {
+  const create = (more: Partial<WebSocketTransportOptions>) =>
+    createWebSocketTransport({ id: 'a', peers: { a: 'ws://127.0.0.1:1' }, ...exposed, ...more });
+  expect(() => create({})).toThrow(UnprotectedTransportError);
+  expect(() => create({ insecureAllowAnyPeer: false })).toThrow(`reach this node at ${place}`);
+  expect(() => create({ insecureAllowAnyPeer: 'false' as never })).toThrow('insecureAllowAnyPeer is');
+  expect(create({ insecureAllowAnyPeer: true }).isUnprotected).toBe(true);
+  expect(create({ insecureAllowAnyPeer: true, token: 'x'.repeat(16) }).isUnprotected).toBe(false);
+  expect(create({ token: 'x'.repeat(16) }).isUnprotected).toBe(false);
 });
 
 it.each([{ mutual: false }, { insecureSkipVerify: true }, { mutual: true, insecureSkipVerify: true }])(

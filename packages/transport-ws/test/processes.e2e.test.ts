@@ -42,7 +42,11 @@ it.each([
   const server = createServer();
   await once(server.listen(port, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());
-  const node = await startNode(id, { ...common, listen: { server, path: '/synod' } });
+  const node = await startNode(id, {
+    ...common,
+    listen: { server, path: '/synod' },
+    insecureAllowAnyPeer: true,
+  });
   const program = `import { createWebSocketTransport } from '${built}';
     await createWebSocketTransport(${JSON.stringify({ ...common, id: other })}).start();`;
   const child = new Subprocess([process.execPath, '--input-type=module', '--eval', program]);

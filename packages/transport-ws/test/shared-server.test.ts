@@ -1,7 +1,13 @@
 /** A transport under a path of the application's HTTP server, and behind a proxy that ends TLS. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
+import {
+  createServer,
+  type Server as HttpServer,
+  type IncomingMessage,
+  request,
+  type ServerResponse,
+} from 'node:http';
 import { createServer as createSecureServer, request as requestSecurely } from 'node:https';
 import { type AddressInfo, connect, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -30,10 +36,14 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
+function mountedAt(server: HttpServer, path: string) {
+  return { listen: { server, path }, insecureAllowAnyPeer: true };
+}
+
 async function startShared(options: Partial<WebSocketTransportOptions> = {}) {
   const server = createServer(application);
   const origin = `127.0.0.1:${await listen(server)}`;
-  const pair = await startPair({}, { listen: { server, path: '/synod' }, onRequest, ...options });
+  const pair = await startPair({}, { ...mountedAt(server, '/synod'), onRequest, ...options });
   const get = async (path: string) => (await fetch(`http://${origin}${path}`)).text();
   return { server, origin, get, ...pair };
 }
@@ -60,7 +70,7 @@ it('leaves other upgrades to a WebSocket server of the application, which sees n
     seen.push(url);
     socket.close();
   });
-  await startPair({}, { listen: { server, path: '/synod' } });
+  await startPair({}, mountedAt(server, '/synod'));
   for (const path of ['/chat', '/synod/clients'])
     await once(new WebSocket(`ws://127.0.0.1:${port}${path}`), 'close');
   expect(seen).toEqual(['/chat', '/synod/clients']);
@@ -72,7 +82,7 @@ it.each([
 ])('an %s application without upgrades still answers a request that offers one', async (_, create, send) => {
   const server = create();
   const port = await listen(server);
-  await startNode('b', { listen: { server, path: '/synod' } });
+  await startNode('b', mountedAt(server, '/synod'));
   const headers = { connection: 'Upgrade', upgrade: 'h2c' };
   const sent = send({ host: '127.0.0.1', port, method: 'POST', headers, ca: authority.cert, agent: false });
   const body = 'x'.repeat(200_000);
@@ -105,7 +115,7 @@ it.each([
       server.on('connection', () => seen.push('connection'));
       server.on('connect', (_, socket) => socket.end('tunnel'));
       const port = await listen(server);
-      if (isShared) await startNode('b', { listen: { server, path: '/synod' } });
+      if (isShared) await startNode('b', mountedAt(server, '/synod'));
       const answer = await text(connect(port, '127.0.0.1').end(bytes));
       return { seen, answer: answer.replace(/Date: .*/g, '') };
     };
@@ -115,9 +125,9 @@ it.each([
 
 it('shares a server that listens later with another transport, but not a path', async () => {
   const server = createServer();
-  const b = await startNode('b', { listen: { server, path: '/b' }, peers });
-  const c = await startNode('c', { listen: { server, path: '/c/' }, peers });
-  await expect(startNode('d', { listen: { server, path: '/b/d' } })).rejects.toThrow('another transport');
+  const b = await startNode('b', { ...mountedAt(server, '/b'), peers });
+  const c = await startNode('c', { ...mountedAt(server, '/c/'), peers });
+  await expect(startNode('d', mountedAt(server, '/b/d'))).rejects.toThrow('another transport');
   expect(b.transport.address).toBeUndefined();
   await listen(server);
   await b.transport.close();
@@ -166,7 +176,7 @@ it(
       back.on('error', () => front.destroy()).pipe(front);
     });
     const address = `wss://127.0.0.1:${await listen(proxy)}/synod`;
-    const b = await startNode('b', { listen: { server, path: '/synod' }, peers });
+    const b = await startNode('b', { ...mountedAt(server, '/synod'), peers });
     const a = await startNode('a', { peers: { b: address } });
     await a.recorder.until(() => a.recorder.events('retrying').length > 0);
     expect(a.recorder.events('retrying')[0]?.reason).toContain('certificate');

@@ -4,6 +4,7 @@
  */
 
 import type { NodeId } from '@synod/core';
+import { isLoopback } from '@synod/core/toolkit';
 import {
   checkHost,
   type HttpAnswer,
@@ -13,7 +14,6 @@ import {
   RestError,
   route,
 } from '@synod/etcd-server/internal/http';
-import { isLoopback } from '@synod/node/internal';
 import type { EventFeed } from '@synod/telemetry/internal';
 import { parseFault } from '../api/fault-kinds.js';
 import type { FaultControl, GatewayOptions } from './gateway-options.js';
