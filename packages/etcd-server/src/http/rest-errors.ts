@@ -2,8 +2,10 @@
  * Errors of the REST interface. Every failure becomes a JSON document with a code, a message that says what to do, and
  * whether the operation may have taken effect. Status codes follow RFC 9110.
  */
+
 import type { IncomingMessage } from 'node:http';
 import { isSynodError, SynodError, type SynodErrorInit } from '@synod/core';
+import { describeThrown } from '@synod/core/toolkit';
 import type { ErrorDocument } from '@synod/telemetry';
 
 /** An error with its HTTP status. */
@@ -71,7 +73,7 @@ const finalHereOnly: readonly string[] = ['CLOSED', 'REPLICA_FAILED', 'STORAGE_C
 export function restErrorOf(error: unknown): RestError {
   if (error instanceof RestError) return error;
   if (!isSynodError(error)) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = describeThrown(error);
     return new RestError({ code: 'INTERNAL', message, effect: 'unknown', cause: error });
   }
   return new RestError({

@@ -11,7 +11,7 @@ import {
   type RecoveredState,
   votersOf,
 } from '@synod/core';
-import { parseObject, parseString } from '@synod/core/toolkit';
+import { describeThrown, parseObject, parseString } from '@synod/core/toolkit';
 import {
   describeProgress,
   describeStatus,
@@ -54,7 +54,7 @@ export function runScenario<Message extends EngineMessage>(
       execute(run, directive.words);
     } catch (error) {
       const output = run.takeLines().slice(-10).join('\n  ');
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = describeThrown(error);
       throw new ScenarioError(`line ${directive.line}: ${directive.text}: ${reason}\n  ${output}`);
     }
     return run.takeLines();
