@@ -42,7 +42,10 @@ async function thrownBy(owner: object, name: string, args: readonly unknown[]): 
 
 describe('every function of a transport', () => {
   const right: Readonly<
-    Record<keyof Omit<WebSocketTransport, 'local' | 'address' | 'cluster' | 'payloadBytesMax'>, unknown[]>
+    Record<
+      keyof Omit<WebSocketTransport, 'local' | 'address' | 'isUnprotected' | 'cluster' | 'payloadBytesMax'>,
+      unknown[]
+    >
   > = {
     send: ['b', 0, bytesOf('x'), 'protocol'],
     waitForPeer: ['b', { timeoutMs: 1000 }],

@@ -1,6 +1,7 @@
 import { createServer } from 'node:net';
 import { type Clock, Random } from '@synod/core';
 import { ManualClock } from '@synod/core/memory';
+import { deferred } from '@synod/core/toolkit';
 import { FaultProxy, reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it } from 'vitest';
 import { platformClock } from '../src/callbacks.js';
@@ -110,7 +111,23 @@ describe('close', () => {
     expect(b.recorder.calls.length).toBe(callsBefore);
   });
 
-  it('does not wait long for a peer that does not respond', async () => {
+  it('waits for open calls and queued messages by default, and reports that all have arrived', async () => {
+    const { a, b } = await startPair({ clock: new ManualClock() });
+    const answer = deferred<Uint8Array>();
+    b.transport.handle('slow', () => answer.promise);
+    const call = a.transport.call('b', 'slow');
+    for (let count = 0; count < 120; count++) a.transport.send('b', new Uint8Array(65_536), 'log');
+    const closing = a.transport.close();
+    await b.recorder.until(() => b.recorder.payloads.length === 120);
+    answer.resolve(bytesOf('late'));
+    expect(await call).toEqual(bytesOf('late'));
+    expect(await closing).toEqual({ unconfirmed: [], payloadsLost: 0 });
+  });
+
+  it.each([
+    [{ drainMs: 0 }, 1000],
+    [undefined, 5000],
+  ])('with %j reports a peer that does not respond within %i ms', async (options, waitMs) => {
     const clock = new ManualClock();
     const b = await startNode('b', {
       peers: { a: 'ws://127.0.0.1:1' },
@@ -120,16 +137,16 @@ describe('close', () => {
     const a = await startNode('a', { peers: { b: proxy.url }, clock });
     await untilUp(a, 'b');
     proxy.drop('both');
-    const closing = a.transport.close();
+    const closing = a.transport.close(options);
     await nextTurn();
-    clock.advance(1000);
-    await closing;
+    clock.advance(waitMs);
+    expect(await closing).toMatchObject({ unconfirmed: ['b'] });
     proxy.close();
   });
 
   it('can be called from a callback', async () => {
     const { a, b } = await startPair();
-    let closed: Promise<void> | undefined;
+    let closed: Promise<unknown> | undefined;
     b.recorder.beforePayload = () => {
       closed = b.transport.close();
     };

@@ -135,7 +135,7 @@ export function untilDown({ transport, recorder }: TestNode, peer: NodeId): Prom
 
 /** Closes every transport that a test opened. */
 export async function closeNodes(): Promise<void> {
-  await Promise.all(opened.splice(0).map((transport) => transport.close()));
+  await Promise.all(opened.splice(0).map((transport) => transport.close({ drainMs: 0 })));
 }
 
 export function urlOf(node: TestNode): string {

@@ -16,7 +16,14 @@ afterEach(closeNodes);
 const invalid = { code: 'INVALID_ARGUMENT', effect: 'none' };
 const cyclic: unknown[] = [];
 cyclic.push(cyclic);
-const unsendable = [new (class User {})(), Symbol('odd'), () => 1, cyclic];
+const unsendable = [
+  new (class User {})(),
+  Symbol('odd'),
+  () => 1,
+  cyclic,
+  { [Symbol('gt')]: 90 },
+  new Map([[1, { [Symbol('gt')]: 90 }]]),
+];
 
 describe('a typed call', () => {
   it('has the types of its method, also on a node that only calls', async () => {
@@ -73,7 +80,22 @@ describe('a typed call', () => {
     await expect(call('b', 'echo', { at: [() => 1] })).rejects.toThrow('value.at[0]');
   });
 
+  it('carries half of a surrogate pair in any position, and ignores named properties of an array', async () => {
+    const { a, b } = await startPair();
+    const methods = { echo: (value: unknown) => value };
+    typedCalls(b.transport, methods);
+    const call = typedCalls(a.transport, methods);
+    const cut = { '\ud83d': ['\ud83d', new Map([['\ude00', new Set('\ud83d')]])] };
+    expect(await call('b', 'echo', cut)).toStrictEqual(cut);
+    expect(await call('b', 'echo', Object.assign([1], { count: 1, toJSON: () => 2 }))).toStrictEqual([1]);
+    await expect(a.transport.call('b', 'echo\ud83d')).rejects.toThrow('the method name has half');
+    await expect(startPair({ cluster: '\ud83d' })).rejects.toThrow('cluster has half');
+    await expect(startPair({ token: 'x'.repeat(16).concat('\ud83d') })).rejects.toThrow('a token has half');
+  });
+
   it.each([
+    [new AggregateError([new Error('no such user')]), 'HANDLER_FAILED', 'unknown'],
+    [Object.assign(new Error('no such user \ud83d'), { code: '\ud83d' }), 'HANDLER_FAILED', 'unknown'],
     [Object.assign(new Error('no such user'), { code: 'not-found' }), 'not-found', 'unknown'],
     [new SynodError({ code: 'NOT_FOUND', message: 'no such user' }), 'NOT_FOUND', 'unknown'],
     [new CallRefusedError({ code: 'NOT_FOUND', message: 'no such user' }), 'NOT_FOUND', 'none'],

@@ -133,7 +133,7 @@ async function peerAccepts(judge: 'a' | 'b', policy: TlsPolicy, peer: KeyPair): 
         if (id === 'a' && type === 'retrying') decide(false);
       },
     });
-    onTestFinished(() => transport.close());
+    onTestFinished(async () => void (await transport.close({ drainMs: 0 })));
     await transport.start();
     return transport;
   };

@@ -185,7 +185,7 @@ function readHello(reader: ByteReader): Hello {
   const id = reader.string();
   const wantedId = reader.string();
   const incarnation = reader.string();
-  const nonce = reader.bytes().slice();
+  const nonce = new Uint8Array(reader.bytes());
   const epoch = asDetail(reader.string());
   const address = asDetail(reader.string());
   if (least > greatest) throw new DecodeError(`the version range ${least} to ${greatest} is empty`);
@@ -205,7 +205,7 @@ function asDetail(text: unknown): string {
 }
 
 function readExactly(reader: ByteReader, length: number, what: string): Uint8Array {
-  const bytes = reader.bytes().slice();
+  const bytes = new Uint8Array(reader.bytes());
   if (bytes.length === length) return bytes;
   throw new DecodeError(`the ${what} is ${bytes.length} bytes long: it must be ${length}`);
 }

@@ -7,7 +7,7 @@
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { encodeUtf8, InvalidArgumentError } from '@synod/core';
-import { parseArray } from '@synod/core/toolkit';
+import { parseArray, parseText } from '@synod/core/toolkit';
 import { type HandshakeRole, nonceBytes } from './handshake-frames.js';
 
 /** Minimum length of a token in UTF-8, in bytes. An eavesdropper could guess a short token offline from a proof. */
@@ -26,7 +26,7 @@ const tokenBytesMax = 1024;
 export function parseTokens(tokens: string | readonly string[]): readonly [Uint8Array, ...Uint8Array[]] {
   const [first, ...more] = (typeof tokens === 'string' ? [tokens] : parseArray(tokens, 'token')).map(
     (token) => {
-      const bytes = typeof token === 'string' ? encodeUtf8(token) : new Uint8Array(0);
+      const bytes = typeof token === 'string' ? encodeUtf8(parseText(token, 'a token')) : new Uint8Array(0);
       if (bytes.length >= tokenBytesMin && bytes.length <= tokenBytesMax) return bytes;
       throw new InvalidArgumentError(
         `a token has ${bytes.length} bytes: it must be a string of ${tokenBytesMin} to ${tokenBytesMax} bytes, preferably 32 random bytes in base64`,

@@ -85,8 +85,8 @@ class SimulatedSockets implements SocketProvider {
     );
   }
 
-  close(): Promise<void> {
-    return this.#environment.network.close();
+  async close(): Promise<void> {
+    await this.#environment.network.close();
   }
 
   #add(peer: NodeId, number: number): SimulatedSocket {
