@@ -35,6 +35,9 @@ it.each([
   [machine({ digest: async () => Promise.reject(new Error('late')) }), /digest\(\) .* a promise: it must/],
   [machine({ settings: { words: 'x'.repeat(5_000_000) } }), /settings of the state machine take/],
   [machine({ settings: { words: {} } }), /setting words of the state machine is an object/],
+  [machine({ settings: { words: '\ud83d' } }), /setting words of the state machine has half/],
+  [machine({ settings: { '\ud83d': 1 } }), /name of a setting of the state machine has half/],
+  [machine({ machineKind: '\ud83d' }), /machineKind has half/],
 ])('openNode rejects wrong option %#', async (wrong, message) => {
   const options = wrong && { ...right(), ...wrong };
   await expect(Reflect.apply(openNode, undefined, [options])).rejects.toMatchObject(invalid(message));

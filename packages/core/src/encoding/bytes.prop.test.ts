@@ -133,10 +133,10 @@ describe('ByteWriter', () => {
     }
   });
 
-  it('replaces lone surrogates by U+FFFD', () => {
+  it('refuses an unpaired surrogate, and writes nothing', () => {
     const writer = new ByteWriter();
-    writer.string('a\ud800b');
-    expect(new ByteReader(writer.view()).string()).toBe('a\ufffdb');
+    expect(() => writer.string('a\ud800b')).toThrow(InvalidArgumentError);
+    expect(writer.length).toBe(0);
   });
 });
 
@@ -223,9 +223,11 @@ const anyText = fc
   .map((units) => String.fromCharCode(...units));
 
 describe('UTF-8', () => {
-  it('is encoded like TextEncoder does, for every string', () => {
+  it('is encoded like TextEncoder does, unless that would change the string', () => {
     fc.assert(
-      fc.property(anyText, (text) => {
+      fc.property(anyText, (given) => {
+        const text = Buffer.from(given).toString();
+        if (text !== given) expect(() => encodeUtf8(given)).toThrow(InvalidArgumentError);
         const bytes = encodeUtf8(text);
         expect(Buffer.compare(bytes, platformEncoder.encode(text))).toBe(0);
         const writer = new ByteWriter(1);
@@ -235,9 +237,9 @@ describe('UTF-8', () => {
     );
   });
 
-  it('is encoded with U+FFFD for lone surrogates, like TextEncoder does', () => {
+  it('refuses unpaired surrogates, without quoting the text', () => {
     for (const text of ['\ud800', '\udc00', 'a\udfffb', '\ud800\ud800\udc00', '\udc00\ud800']) {
-      expect(encodeUtf8(text)).toEqual(platformEncoder.encode(text));
+      expect(() => encodeUtf8(`secret${text}`)).toThrow(/^(?!.*secret).*at index [67]/);
     }
   });
 

@@ -97,6 +97,9 @@ describe('a membership', () => {
     expect(() =>
       checkMembership({ members: [{ ...fourth, address: 'x'.repeat(1001) }], outgoingVoters: [] }),
     ).toThrow(/address of member n4/);
+    expect(() =>
+      checkMembership({ members: [{ ...fourth, address: '\ud83d' }], outgoingVoters: [] }),
+    ).toThrow(/address of member n4 has half/);
   });
 
   it('is decoded unchanged', () => {

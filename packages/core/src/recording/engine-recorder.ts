@@ -5,6 +5,8 @@
  */
 
 import { parseFunctions, parseInteger, parseKnown } from '../checks/arguments.js';
+import { describeThrown } from '../checks/describe-value.js';
+import { parseText } from '../checks/text.js';
 import { type Bytes, ByteWriter } from '../encoding/bytes.js';
 import {
   type ConsensusEngine,
@@ -118,6 +120,7 @@ export class EngineRecorder<Message extends EngineMessage> {
     parseFunctions(engine, 'engine', ['checkpoint']);
     parseFunctions(options, 'options', ['nowUs', 'write']);
     parseFunctions(options.codec, 'codec', ['encode']);
+    parseText(options.cluster ?? '', 'cluster');
     this.#inner = engine;
     this.#options = options;
     this.#run = parseInteger(options.run ?? 1, 'run', 1);
@@ -203,8 +206,7 @@ export class EngineRecorder<Message extends EngineMessage> {
 
   /** Rethrows an engine error. Also ends the recording, unless the engine only rejected an invalid argument. */
   #threw(error: unknown): never {
-    if (!(error instanceof InvalidArgumentError))
-      this.#end(true, error instanceof Error ? error.message : String(error));
+    if (!(error instanceof InvalidArgumentError)) this.#end(true, describeThrown(error));
     throw error;
   }
 

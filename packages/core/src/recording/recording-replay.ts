@@ -1,6 +1,8 @@
 /** Replays a recorded run, and compares the engine's effects and fingerprints (state hashes) with the recorded ones. */
 
 import { parseKnown } from '../checks/arguments.js';
+import { describeThrown } from '../checks/describe-value.js';
+import { wellFormed } from '../checks/text.js';
 import type { Fingerprint } from '../encoding/fingerprint.js';
 import type { ConsensusEngine, Effects, EngineMessage, MessageCodec } from '../engine/engine.js';
 import { InvalidArgumentError } from '../errors.js';
@@ -114,8 +116,7 @@ export function* replayRecords<Message extends EngineMessage>(
       } else if (record.type === 'end') end = { failed: record.failed, reason: record.reason };
     } catch (error) {
       // The replay continues after an `InvalidArgumentError`, because a rejected input leaves the engine unchanged.
-      if (!(error instanceof InvalidArgumentError))
-        thrown = error instanceof Error ? error.message : String(error);
+      if (!(error instanceof InvalidArgumentError)) thrown = wellFormed(describeThrown(error));
     }
     options.onRecord?.(record, engine, effects);
     if (description !== undefined) break;

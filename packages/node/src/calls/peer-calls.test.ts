@@ -58,6 +58,18 @@ it('runs a handler at most once for a call, and never after a later call', async
   ]);
 });
 
+it('refuses a method with half of a surrogate pair, and delivers an error with one', async () => {
+  const { start, deliver } = network();
+  const a = start('a');
+  start('b').handle('echo', () => {
+    throw new SynodError({ code: 'CUT', message: 'cut \ud83d' });
+  });
+  await expect(a.call('b', '\ud83d', Uint8Array.of(1), 100)).rejects.toThrow('method has half');
+  const failed = call(a);
+  await deliver(0, 1);
+  expect(await failed).toMatchObject({ code: 'CUT', message: expect.stringContaining('cut \ufffd') });
+});
+
 it('ignores an answer to a call from before a restart', async () => {
   const { start, deliver } = network();
   start('b').handle('echo', (request) => request.slice());

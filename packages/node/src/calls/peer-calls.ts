@@ -22,8 +22,9 @@ import {
   onAbort,
   parseBytes,
   parseFunction,
-  parseString,
+  parseText,
   timerDelayMsMax,
+  wellFormed,
   withUnknownEffect,
 } from '@synod/core/toolkit';
 import { OverloadedError } from '../contracts/errors.js';
@@ -111,7 +112,7 @@ export class PeerCalls {
    */
   handle(method: string, handler: PeerCallHandler): () => void {
     parseFunction(handler, 'handler');
-    const warn = guarded(`the handler of ${parseString(method, 'method')}`, (error: unknown) =>
+    const warn = guarded(`the handler of ${parseText(method, 'method')}`, (error: unknown) =>
       Promise.reject(error),
     );
     return this.handleOwn(method, async (request, from, timeoutMs) => {
@@ -175,7 +176,7 @@ export class PeerCalls {
     return new Promise((resolve, reject) => {
       const options: CallOptions = typeof limit === 'number' ? { timeoutMs: limit } : limit;
       const { timeoutMs = timeoutMsDefault, signal } = checkCall('the call', options);
-      parseString(method, 'method');
+      parseText(method, 'method');
       parseBytes(request, 'the request');
       if (to === transport.local) {
         const answer = this.#execute(method, timeoutMs, new Uint8Array(request), to).then((bytes) =>
@@ -383,8 +384,8 @@ function writeError(writer: ByteWriter, thrown: unknown, id: NodeId): void {
     ? thrown
     : new SynodError({ code: 'OUTCOME_UNKNOWN', message: describeThrown(thrown), effect: 'unknown' });
   const hasStopped = stoppedCodes.includes(error.code);
-  writer.string(hasStopped ? 'PEER_STOPPED' : error.code);
-  writer.string(hasStopped ? `${id} answered: ${error.message}` : error.message);
+  writer.string(hasStopped ? 'PEER_STOPPED' : wellFormed(error.code));
+  writer.string(wellFormed(hasStopped ? `${id} answered: ${error.message}` : error.message));
   writer.boolean(error.effect === 'unknown');
   writer.boolean(hasStopped || error.retryable);
 }

@@ -2,7 +2,9 @@
  * Marks are small files, named `NAME.mark`, in which a node records facts about its data, such as a diverged state.
  * Each consists of one checksummed header with a string. A damaged mark still counts as present.
  */
+
 import type { FileSystem } from '@synod/core';
+import { wellFormed } from '@synod/core/toolkit';
 import { readWhole, replaceFile, rootDirectory } from './file-operations.js';
 import { type FileFormat, openHeaderFile, sealHeader } from './sealed-header.js';
 
@@ -37,7 +39,7 @@ export async function readMarks(
 }
 
 function writeText(fileSystem: FileSystem, path: string, text: string): Promise<void> {
-  const contents = sealHeader(markFormat, (writer) => writer.string(text));
+  const contents = sealHeader(markFormat, (writer) => writer.string(wellFormed(text)));
   return replaceFile(fileSystem, path, contents);
 }
 

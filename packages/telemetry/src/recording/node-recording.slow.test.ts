@@ -121,6 +121,7 @@ describe("a node's recording", () => {
     await (await record()).finish();
     const { recording, write, finish } = await record();
     write();
+    recording.note('half of an emoji: \ud83d');
     recording.note('the disk is full');
     const { runs, lines } = await finish();
     expect(runs.map(({ run }) => run)).toEqual([1, 2]);

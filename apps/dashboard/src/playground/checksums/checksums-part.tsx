@@ -1,5 +1,4 @@
 /** The playground's checksum tab. Compares a sum modulo a prime with CRC-32C, on a message that the user damages. */
-import { encodeUtf8 } from '@synod/core';
 import { useState } from 'preact/hooks';
 import { Figures, Panel, Table } from '../../components/containers.js';
 import { Select, TextField } from '../../components/fields.js';
@@ -22,7 +21,7 @@ export function ChecksumsPart() {
   const [damage, setDamage] = useState(damages[0]);
   /** The received message, once the user has flipped its bits by hand. */
   const [edited, setEdited] = useState<Uint8Array>();
-  const sent = encodeUtf8(text);
+  const sent = new TextEncoder().encode(text);
   const received = edited ?? applyDamage(sent, damage, position);
   const at = Math.min(position, received.length - 1);
   const { sum, crc } = check(sent, received, prime);
