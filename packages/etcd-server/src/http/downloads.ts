@@ -1,5 +1,5 @@
 /** Sends large responses. Each holds memory or a file, so their number and their time without progress are limited. */
-import type { ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { setImmediate } from 'node:timers/promises';
 import type { Download } from '@synod/telemetry';
 import type { HttpRequest } from './http-request.js';
@@ -15,7 +15,8 @@ export interface DownloadLimits {
 }
 
 /**
- * Returns the handler of one kind of download. It refuses with `TOO_MANY_STREAMS` when too many are in progress.
+ * Returns the handler of one kind of download. It refuses with `TOO_MANY_STREAMS` when too many are in progress, and
+ * refuses HTTP/1.0.
  *
  * @param noun - Plural name of the downloads, for errors.
  */
@@ -26,6 +27,7 @@ export function downloadHandler(
 ): HttpHandler {
   let running = 0;
   return async (request, outgoing): Promise<'streamed'> => {
+    checkDownloadVersion(outgoing.req);
     if (running >= concurrentMax) {
       const message = `too many ${noun}: at most ${concurrentMax} can run at the same time, so try again later`;
       throw new RestError({ code: 'TOO_MANY_STREAMS', message, retryable: true });
@@ -48,6 +50,23 @@ export function downloadHandler(
       running--;
     }
   };
+}
+
+/**
+ * Checks that the client could tell a complete download from a cut one. HTTP/1.0 has no chunked encoding, so a body of
+ * unknown length ends with its connection in both cases (RFC 9112 §6.3).
+ *
+ * @throws {@link RestError} `HTTP_VERSION_REFUSED` for HTTP/1.0, unless the request asks only for the headers.
+ */
+export function checkDownloadVersion(request: IncomingMessage): void {
+  if (!hidesCutBody(request)) return;
+  const message = `the request uses HTTP/${request.httpVersion}, with which a cut download would look complete: use HTTP/1.1, in a proxy too (nginx: proxy_http_version 1.1)`;
+  throw new RestError({ code: 'HTTP_VERSION_REFUSED', message });
+}
+
+/** Whether a response of unknown length to this request would look complete if its connection closed early. */
+export function hidesCutBody({ method, httpVersion }: IncomingMessage): boolean {
+  return method !== 'HEAD' && Number(httpVersion) < 1.1;
 }
 
 /** Waits until the client has read some data. A client that reads nothing for too long is disconnected. */

@@ -5,7 +5,7 @@ export {
   type PortTls,
   type TlsPolicy,
 } from './client-access.js';
-export type { DownloadLimits } from './downloads.js';
+export { checkDownloadVersion, type DownloadLimits } from './downloads.js';
 export { EventStreamDecoder, eventStreamLimits, streamEvents } from './event-stream.js';
 export * from './http-limits.js';
 export { type HttpRequest, parseIntegerText, readTimeoutMs } from './http-request.js';

@@ -60,6 +60,7 @@ const codesByStatus: Readonly<Record<number, readonly string[]>> = {
     'NOT_READY',
   ],
   504: ['TIMED_OUT', 'OUTCOME_UNKNOWN', 'NODE_UNREACHABLE'],
+  505: ['HTTP_VERSION_REFUSED'],
   507: ['NO_SPACE'],
 };
 
