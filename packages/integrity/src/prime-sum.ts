@@ -37,7 +37,7 @@ let checkedPrime = 2;
  * ```
  */
 export function checksum(data: Uint8Array, p: number, previous = 0): number {
-  if (!(data instanceof Uint8Array)) parseBytes(data, 'data');
+  if (!(data instanceof Uint8Array) || data.length === 0) parseBytes(data, 'data');
   checkModulus(p);
   parseInteger(previous, 'previous', 0, p - 1);
   // The modulo operation is needed only at the end: even the longest possible array has a sum below 2^53.

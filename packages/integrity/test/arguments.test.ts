@@ -39,6 +39,22 @@ describe('a checksum', () => {
       );
   });
 
+  it('ignores the index that `map` passes, and refuses any other third argument', () => {
+    const chunks = [0, 1, 1, 5000].map((length) => new Uint8Array(length).fill(7));
+    expect(chunks.map(crc32c)).toEqual(chunks.map((chunk) => crc32c(chunk)));
+    expect(() => Reflect.apply(crc32c, undefined, [chunks[3], 0, 10])).toThrow('the third argument is 10');
+    expect(() => Reflect.apply(chunks.reduce, chunks.slice(2), [crc32c])).toThrow(InvalidArgumentError);
+    for (const other of [checksum, sealFrame, openFrame])
+      expect(() => Reflect.apply(chunks.map, chunks, [other])).toThrow(InvalidArgumentError);
+  });
+
+  it('of transferred bytes is rejected, as is their frame', () => {
+    const bytes = new Uint8Array(100);
+    structuredClone(bytes, { transfer: [bytes.buffer] });
+    for (const use of [...Object.values(functions), () => openFrame(bytes, 0, { frameBytesMax })])
+      expect(() => use(bytes)).toThrow('detached');
+  });
+
   it('does not depend on the realm of the byte array', () => {
     for (const length of [0, 3, 300, 5000]) {
       const foreign = foreignBytes(length);
