@@ -202,7 +202,7 @@ class Exchange {
     if (count <= 0) return;
     const blocks: Uint8Array[] = [];
     for (let number = first; number < first + count; number++) blocks.push(numberedBlock(number));
-    this.#sender.step({ type: 'offer', nowMs: this.#nowMs, blocks });
+    this.#sender.step({ type: 'offer', nowMs: this.#nowMs, blocks, first: this.#sender.nextSequence });
     if (first + count === this.#options.blocks) this.#sender.step({ type: 'finish', nowMs: this.#nowMs });
     this.#settleSender();
   }

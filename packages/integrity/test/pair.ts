@@ -40,11 +40,11 @@ export class Pair {
   }
 
   /** Offers the next blocks. Each contains its number. */
-  offer(count: number): void {
+  offer(count: number, first?: number): void {
     const blocks = Array.from({ length: count }, () =>
       Uint8Array.of(this.#offered & 0xff, this.#offered++ >> 8),
     );
-    this.sender.step({ type: 'offer', nowMs: this.nowMs, blocks });
+    this.sender.step({ type: 'offer', nowMs: this.nowMs, blocks, first });
     this.take();
   }
 

@@ -13,7 +13,6 @@ import { bytesOf, upTo } from './pair.js';
 
 const mistakes = [
   'offers a block before it is saved',
-  'takes the checkpoint at the end of the transaction',
   'acknowledges before the transaction has ended',
   'takes more effects during a transaction',
 ] as const;
@@ -49,12 +48,16 @@ function transfer(seed: number, ordered: boolean, mistake?: Mistake): number[] {
   return sink.stored;
 }
 
-/** An application that produces numbered blocks. It saves its checkpoint only now and then. */
+/**
+ * An application that produces numbered blocks. It deletes acknowledged blocks at once, but saves its
+ * checkpoint only now and then.
+ */
 class Source {
   readonly #random: Random;
   readonly #mistake: Mistake | undefined;
   readonly #blocks: Uint8Array[] = [];
   #savedCount = 0;
+  #deletedCount = 0;
   #produced = 0;
   #recovered: SenderCheckpoint | undefined;
   #sender = new DeliverySender({ epoch: 1, seed: 0 });
@@ -92,9 +95,11 @@ class Source {
     if (savesAll) this.#recovered = sender.checkpoint();
     if (savesAll || this.#mistake !== 'offers a block before it is saved')
       this.#savedCount = this.#blocks.length;
-    const blocks = this.#blocks.slice(sender.nextSequence);
-    if (blocks.length > 0) sender.step({ type: 'offer', nowMs, blocks });
-    return sender.takeEffects()?.send ?? [];
+    const first = Math.max(sender.nextSequence, Math.min(this.#deletedCount, this.#savedCount));
+    sender.step({ type: 'offer', nowMs, first, blocks: this.#blocks.slice(first) });
+    const effects = sender.takeEffects();
+    this.#deletedCount = effects?.acknowledged ?? this.#deletedCount;
+    return effects?.send ?? [];
   }
 }
 
@@ -106,7 +111,7 @@ class Sink {
   readonly #mistake: Mistake | undefined;
   #recovered: ReceiverCheckpoint | undefined;
   #receiver: DeliveryReceiver;
-  #transactions: { readonly effects: ReceiverEffects; readonly checkpoint: ReceiverCheckpoint }[] = [];
+  #transactions: ReceiverEffects[] = [];
 
   constructor(random: Random, ordered: boolean, mistake: Mistake | undefined) {
     this.#random = random;
@@ -130,10 +135,9 @@ class Sink {
     if (this.#random.chance(0.5)) return [];
     const [transaction] = this.#transactions.splice(this.#random.integer(0, 2), 1);
     if (transaction === undefined) return [];
-    const isLate = this.#mistake === 'takes the checkpoint at the end of the transaction';
-    this.#recovered = isLate ? this.#receiver.checkpoint() : transaction.checkpoint;
-    this.stored.push(...transaction.effects.deliver.flatMap((block) => [...block]));
-    return transaction.effects.send;
+    this.#recovered = transaction.checkpoint;
+    this.stored.push(...transaction.deliver.flatMap((block) => [...block]));
+    return transaction.send;
   }
 
   #begin(): readonly Segment[] {
@@ -141,7 +145,7 @@ class Sink {
     if (this.#transactions.length === transactionsMax) return [];
     const effects = this.#receiver.takeEffects();
     if (effects === undefined) return [];
-    this.#transactions.push({ effects, checkpoint: this.#receiver.checkpoint() });
+    this.#transactions.push(effects);
     return this.#mistake === 'acknowledges before the transaction has ended' ? effects.send : [];
   }
 }

@@ -5,7 +5,7 @@
 import type { Bytes } from '@synod/core';
 import { fromSerial, rangesMax } from './segments.js';
 
-/** Consecutive transmissions that have arrived. */
+/** Consecutive transmissions or blocks that have arrived. */
 interface Range {
   first: number;
   last: number;
@@ -20,9 +20,12 @@ interface Range {
 const rangesRepeated = 8;
 const reportsMin = 4;
 
+/** Takes the place of a block that was delivered ahead of earlier ones. */
+export const alreadyDelivered: Bytes = new Uint8Array(0);
+
 /**
  * The blocks that a receiver has received out of order. With unordered delivery, such blocks are delivered at once, and
- * only an empty placeholder is stored for each.
+ * only {@link alreadyDelivered} is stored for each.
  */
 export class Arrivals {
   /** Sequence number of the next block in order. */
@@ -36,6 +39,8 @@ export class Arrivals {
   /** A ring buffer of `#size` places. */
   readonly #blocks: (Bytes | undefined)[] = [];
   readonly #size: number;
+  /** Where `#blocks` holds `alreadyDelivered`. Every checkpoint needs this, and a search would take too long. */
+  readonly #delivered: Range[] = [];
 
   /** @param size - Capacity of the ring buffer. The sequence number of a held block must be below `next + size`. */
   constructor(next: number, size: number) {
@@ -53,6 +58,7 @@ export class Arrivals {
   /** Stores a block that was received out of order and is not stored yet. */
   hold(sequence: number, block: Bytes): void {
     this.#blocks[sequence % this.#size] = block;
+    if (block === alreadyDelivered) insert(this.#delivered, sequence);
     this.held++;
     this.bytes += block.length;
     this.highest = Math.max(this.highest, sequence + 1);
@@ -66,14 +72,26 @@ export class Arrivals {
     this.#blocks[this.next % this.#size] = undefined;
     this.held--;
     this.bytes -= block.length;
+    if (this.#delivered[0]?.last === this.next) this.#delivered.shift();
     return block;
   }
 
-  /** Returns up to `most` pairs of run lengths from `next` on: `[2, 3]` means 2 missing blocks, then 3 held ones. */
-  ranges(most: number): readonly number[] {
+  /** Returns the blocks beyond `next` that were delivered, in the format of {@link ranges}. */
+  deliveredRanges(): readonly number[] {
+    const lengths: number[] = [];
+    let end = this.next;
+    for (const { first, last } of this.#delivered) {
+      lengths.push(first - end, last - first + 1);
+      end = last + 1;
+    }
+    return lengths;
+  }
+
+  /** Returns up to `rangesMax` pairs of run lengths from `next` on: `[2, 3]` means 2 missing blocks, then 3 held ones. */
+  ranges(): readonly number[] {
     const ranges: number[] = [];
     let sequence = this.next;
-    while (sequence < this.highest && ranges.length < 2 * most) {
+    while (sequence < this.highest && ranges.length < 2 * rangesMax) {
       const missingFrom = sequence;
       while (!this.has(sequence)) sequence++;
       const receivedFrom = sequence;
@@ -110,26 +128,8 @@ export class ArrivedTransmissions {
       this.highest = number;
       this.#highestAtMs = nowMs;
     }
-    if (isKept) this.#insert(number);
-  }
-
-  #insert(number: number): void {
-    const ranges = this.#ranges;
-    let place = ranges.length;
-    while (place > 0 && (ranges[place - 1]?.first ?? 0) > number) place--;
-    let range = ranges[place - 1];
-    if (range === undefined || range.last < number - 1) {
-      range = { first: number, last: number, reports: 0 };
-      ranges.splice(place++, 0, range);
-    }
-    range.last = Math.max(range.last, number);
-    range.reports = 0;
-    const above = ranges[place];
-    if (above?.first === number + 1) {
-      range.last = above.last;
-      ranges.splice(place, 1);
-    }
-    if (ranges.length > rangesMax) ranges.shift();
+    if (isKept) insert(this.#ranges, number);
+    if (this.#ranges.length > rangesMax) this.#ranges.shift();
   }
 
   /** Returns the time since the highest transmission arrived. */
@@ -153,5 +153,23 @@ export class ArrivedTransmissions {
       above = range.first;
     }
     return lengths;
+  }
+}
+
+/** Adds a number to ranges that are in ascending order. */
+function insert(ranges: Range[], number: number): void {
+  let place = ranges.length;
+  while (place > 0 && (ranges[place - 1]?.first ?? 0) > number) place--;
+  let range = ranges[place - 1];
+  if (range === undefined || range.last < number - 1) {
+    range = { first: number, last: number, reports: 0 };
+    ranges.splice(place++, 0, range);
+  }
+  range.last = Math.max(range.last, number);
+  range.reports = 0;
+  const above = ranges[place];
+  if (above?.first === number + 1) {
+    range.last = above.last;
+    ranges.splice(place, 1);
   }
 }
