@@ -121,6 +121,53 @@ it('a stream waits for a source that is piped in, although its peer has ended', 
   expect(await after(1000, answer)).toEqual(['answer']);
 });
 
+describe('if a server ends automatically', () => {
+  const readers: [string, (stream: DeliveryStream) => Promise<unknown>][] = [
+    ['for await', (stream) => text(stream)],
+    ['an iterator', (stream) => text(stream.iterator({ destroyOnReturn: false }))],
+    ['a pipeline', (stream) => pipeline(stream, new PassThrough().resume())],
+  ];
+
+  it.each(readers)('a client that reads with %s fails, whenever it begins', async (_, read) => {
+    for (const startMs of [0, ...Array.from({ length: 30 }, (_, step) => 40 + 3 * step), 5000]) {
+      const { client, server } = new Link();
+      const sides = [text(server), finished(server)];
+      client.end('question');
+      await wait(startMs);
+      expect(await after(3000, read(client), ...sides), `at ${startMs}`).toEqual([
+        'NO_ANSWER',
+        'question',
+        undefined,
+      ]);
+    }
+  });
+
+  it('a client that reads once it has finished writing fails, also with losses', async () => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const link = new Link();
+      link.lose(0.2, seed);
+      link.server.resume();
+      const answer = pipeline(['question'], link.client).then(() => text(link.client));
+      expect(await after(40_000, answer)).toEqual(['NO_ANSWER']);
+    }
+  });
+
+  it('a client with a `data` listener gets an error and no end', async () => {
+    const { client, server } = new Link();
+    const onEnd = vi.fn();
+    server.resume();
+    client.on('data', () => {}).on('end', onEnd);
+    expect(await after(1000, failureOf(client.end()))).toEqual(['NO_ANSWER unknown']);
+    expect(onEnd).not.toHaveBeenCalled();
+  });
+
+  it.each([true, false])('a client that wants no answer succeeds (it calls resume: %s)', async (resumes) => {
+    const { client, server } = new Link();
+    if (resumes) client.resume();
+    expect(await after(1000, finished(client.end('file')), text(server))).toEqual([undefined, 'file']);
+  });
+});
+
 describe.each(['ended', 'disconnected'])('a reader that begins after the peer has %s', (state) => {
   it.each([1, 2 ** 16, 100_000, 500_000])('gets all %i bytes and the tail', async (bytes) => {
     const { client, server } = new Link();

@@ -95,6 +95,28 @@ describe.each([
     expect(await errorsAtClose).toContain('PEER_CLOSED');
   });
 
+  it('with an error for a lost write that is as short as an alert', async () => {
+    const { link, client, server, errorsAtClose } = await open();
+    server.end('answer', () => server.destroy());
+    await once(link.client, 'disconnect');
+    client.write('hi', () => client.end().resume());
+    expect(await errorsAtClose).toContain('PEER_CLOSED');
+  });
+
+  it.each(['written', 'received'])(
+    'with an error for the reader if the writer gives up once two bytes are %s',
+    async (moment) => {
+      const { client, server, errorsAtClose } = await open();
+      const read = finished(server.resume());
+      client.write(file);
+      await new Promise((resolve) => client.write('row', resolve));
+      server.on('data', (chunk) => String(chunk).endsWith('\n') && client.destroy());
+      client.write('\r\n', () => moment === 'written' && client.destroy());
+      await expect(read).rejects.toThrow();
+      await errorsAtClose;
+    },
+  );
+
   it('with an error for the reader if the writer gives up', async () => {
     const { client, server, errorsAtClose } = await open();
     client.write(file, () => client.destroy());

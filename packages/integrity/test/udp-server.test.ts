@@ -13,7 +13,16 @@ useVirtualTime();
 
 const echo = (stream: DeliveryStream) => stream.pipe(stream);
 const heartbeat = (phase: Phase, from: number, to: number) =>
-  encodeHeartbeat({ phase, from, to, limit: 0, receivedBytes: 0, hasSentAll: false, hasReceivedAll: false });
+  encodeHeartbeat({
+    phase,
+    from,
+    to,
+    limit: 0,
+    receivedBytes: 0,
+    hasSentAll: false,
+    hasReceivedAll: false,
+    isEndAutomatic: false,
+  });
 
 it('receives the files of 6 clients with 5 % loss, and keeps no stream, also of a killed client', () =>
   expectUploads(6, 1));
