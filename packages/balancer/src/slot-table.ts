@@ -4,7 +4,7 @@
  * therefore keep their own state in arrays by slot, and a pick needs no lookup by id.
  */
 import { parseNumber } from '@synod/core/toolkit';
-import { checkEndpoints, type Endpoint, noSlot, type Slot } from './endpoint.js';
+import { checkEndpoints, type Endpoint, noSlot, priorityMax, type Slot } from './endpoint.js';
 import { RequestStatistics } from './endpoint-status.js';
 import type { HealthVerdicts } from './health/health.js';
 
@@ -12,6 +12,7 @@ import type { HealthVerdicts } from './health/health.js';
 interface Row<E extends Endpoint> {
   endpoint: E;
   weight: number;
+  priority: number;
   share: number;
   /** `weight` times the health factor `share`; 0 if the endpoint has left the set or the current pick excludes it. */
   effective: number;
@@ -42,10 +43,32 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
   /** Slots by id, for the endpoints of the set and for removed endpoints that still have requests in flight. */
   readonly #slotById = new Map<string, Slot>();
   readonly #free: Slot[] = [];
+  /** Whether the endpoints of the set differ in their priority. */
+  #hasTiers = false;
+  /** Endpoints with a later priority than this must not be picked. */
+  #priorityInUse = priorityMax;
 
   /** Returns the effective weight: 0 for an endpoint that must not be picked. */
   effectiveWeight(slot: Slot): number {
-    return this.rows[slot]?.effective ?? 0;
+    const row = this.rows[slot];
+    return row === undefined || row.priority > this.#priorityInUse ? 0 : row.effective;
+  }
+
+  /** Returns whether {@link hideBackups} keeps an endpoint from being picked. */
+  isHidden(slot: Slot): boolean {
+    return (this.rows[slot]?.priority ?? 0) > this.#priorityInUse;
+  }
+
+  /** Gives the effective weight 0 to all tiers after the first that can take a request now, until the next call. */
+  hideBackups(): void {
+    if (!this.#hasTiers) return;
+    let first = priorityMax;
+    for (const slot of this.slots) {
+      const row = this.rows[slot];
+      if (row !== undefined && row.effective > 0) first = Math.min(first, row.priority);
+    }
+    if (first !== this.#priorityInUse) this.version += 1;
+    this.#priorityInUse = first;
   }
 
   /** Returns the configured weight. */
@@ -104,6 +127,8 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
       this.count(slot, 0);
     }
     this.slots = [...kept, ...this.added];
+    this.#hasTiers = new Set(endpoints.map(({ priority }) => priority ?? 0)).size > 1;
+    this.#priorityInUse = priorityMax;
     this.version += 1;
   }
 
@@ -166,6 +191,7 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
     this.rows[slot] = {
       endpoint,
       weight,
+      priority: endpoint.priority ?? 0,
       share,
       effective: weight * share,
       inFlight,

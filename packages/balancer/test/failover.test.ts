@@ -4,7 +4,7 @@ import { Random } from '@synod/core';
 import { MockAgent, fetch as undiciFetch } from 'undici';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type BalancedFetchOptions, balancedFetch } from '../src/fetch/index.js';
-import { EndpointHealth, Hedging, RetryBudget, RoundRobin } from '../src/index.js';
+import { EndpointHealth, Hedging, RetryBudget, RingHash, RoundRobin } from '../src/index.js';
 import { collectUntil } from './collect-garbage.js';
 import { bodies } from './fetch-cases.js';
 import { startServers, status, type TestServer } from './servers.js';
@@ -59,7 +59,7 @@ describe('a retried request', () => {
       }
       const init = {
         method: 'PUT',
-        headers: { 'X-One': '1' },
+        headers: { 'X-One': '1', 'idempotency-key': '1' },
         ...(given === undefined ? {} : { body: given }),
       };
       expect((await client('/', init)).status).toBe(200);
@@ -75,7 +75,7 @@ describe('a retried request', () => {
   it('is not affected by changes that the caller made after the call', async () => {
     const { client } = await clientOf(2);
     const body = new TextEncoder().encode('before');
-    const headers = { 'x-when': 'before' };
+    const headers = { 'x-when': 'before', 'idempotency-key': '1' };
     const arrived: unknown[] = [];
     for (const server of servers) {
       server.handler = (request, response, text) => {
@@ -285,13 +285,18 @@ describe('exceptions of callbacks', () => {
     [
       'keyOf that throws',
       {
+        strategy: new RingHash(),
         keyOf: () => {
           throw new RangeError('oops');
         },
       },
       'oops',
     ],
-    ['keyOf that is async', { keyOf: async () => await Promise.reject(new Error('x')) }, 'keyOf returned'],
+    [
+      'keyOf that is async',
+      { strategy: new RingHash(), keyOf: async () => await Promise.reject(new Error('x')) },
+      'keyOf returned',
+    ],
   ])(
     '%s: rejects with the error, which does not count as a failure of the server',
     async (_, options, message) => {

@@ -156,10 +156,10 @@ function simulate(situation: Situation, [type, inFlight]: Load): Record<Figure, 
     if (sent === requests) return;
     const request = sent++;
     const line = { method: 'GET', path: '/' };
-    const pick = pickServer(balancing, line, []);
-    if (pick instanceof NoServerError) throw pick;
-    const exchange = new Exchange(line, pick, balancing);
-    const at = Number(pick.endpoint.id);
+    const choice = pickServer(balancing, line, []);
+    if (choice instanceof NoServerError) throw choice;
+    const exchange = new Exchange(line, choice, balancing, {});
+    const at = Number(choice.pick.endpoint.id);
     const {
       ms = usualMs,
       fails = 0,

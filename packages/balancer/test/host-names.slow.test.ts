@@ -8,8 +8,9 @@ import { needs, reservePorts } from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import type { Dispatcher } from 'undici';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { balancedFetch } from '../src/fetch/index.js';
+import { type BalancingOptions, balancedFetch } from '../src/fetch/index.js';
 import { balance } from '../src/fetch/undici.js';
+import { Maglev, RingHash } from '../src/index.js';
 import { answerOf, answersOf, fakeDns, lookupOf } from './fake-dns.js';
 import { undicis } from './undicis.js';
 
@@ -27,6 +28,7 @@ let port: number;
 let url: string;
 let nowMs: number;
 let hosts: Set<unknown>;
+let methods: Set<unknown>;
 const clock = { nowMs: () => nowMs };
 
 beforeEach(async () => {
@@ -34,6 +36,7 @@ beforeEach(async () => {
   unavailable = [];
   nowMs = 0;
   hosts = new Set();
+  methods = new Set();
   port = await reservePorts(2);
   url = `http://api.test:${port}`;
   lookUp = () => new Promise((resolve) => setImmediate(resolve, answerOf(records)));
@@ -44,6 +47,7 @@ beforeEach(async () => {
   for (const address of [a, b, c, d]) {
     const server = http.createServer((request, response) => {
       hosts.add(request.headers.host);
+      methods.add(request.method);
       const status = unavailable.includes(address) ? 503 : 200;
       response
         .writeHead(request.url === '/moved' ? 302 : status, { location: '/', connection: 'close' })
@@ -183,6 +187,35 @@ describe(...needs('Linux', "Node's fetch"), () => {
     expect(await answersOf(client)).toEqual([d]);
   });
 
+  it.each([RingHash, Maglev])(
+    'moves only the keys of an address or a server that leaves: %o',
+    async (Strategy) => {
+      const other = `http://${d}:${port}`;
+      const client = balancedFetch([url, other], {
+        ...clock,
+        strategy: new Strategy(),
+        keyOf: ({ path }) => path,
+      });
+      const places = () =>
+        Promise.all(Array.from({ length: 60 }, async (_, key) => (await client(`/${key}`)).text()));
+      let before = await places();
+      const changes = [
+        [c, () => (records = [a, b])],
+        [b, () => (records = [a])],
+        [d, () => client.update([url])],
+      ] as const;
+      for (const [left, change] of changes) {
+        change();
+        nowMs += 60_000;
+        const after = await places();
+        expect(before).toContain(left);
+        expect(after).not.toContain(left);
+        expect(after.map((place, at) => (before[at] === left ? left : place))).toEqual(before);
+        before = after;
+      }
+    },
+  );
+
   it("divides a name's weight among its addresses, and drains them together", async () => {
     const client = balancedFetch([url], clock);
     await answersOf(client);
@@ -291,12 +324,16 @@ const adapters = undicis.flatMap(
 );
 
 describe.each(adapters)(...needs('Linux', 'undici %i with %s'), (_, adapter, undici) => {
-  function clientOf(agent: Dispatcher, server = url): Parameters<typeof answersOf>[0] {
+  function clientOf(
+    agent: Dispatcher,
+    server = url,
+    options: BalancingOptions = {},
+  ): Parameters<typeof answersOf>[0] {
     if (adapter === 'balancedFetch') {
-      const client = balancedFetch([server], { fetch: undici.fetch as never, ...clock });
+      const client = balancedFetch([server], { fetch: undici.fetch as never, ...clock, ...options });
       return (path) => client(path, { dispatcher: agent } as never);
     }
-    const dispatcher = agent.compose(balance([server], clock));
+    const dispatcher = agent.compose(balance([server], { ...clock, ...options }));
     return async (path) =>
       (await undici.request(`http://service${path}`, { dispatcher, headers: ['x', '1'] })).body;
   }
@@ -304,6 +341,37 @@ describe.each(adapters)(...needs('Linux', 'undici %i with %s'), (_, adapter, und
   it('uses all addresses, with the name as Host', async () => {
     expect(await answersOf(clientOf(new undici.Agent()))).toEqual([a, b, c]);
     expect([...hosts]).toEqual([`api.test:${port}`]);
+  });
+
+  const sticky = () => ({ strategy: new RingHash(), keyOf: ({ path }: { path: string }) => path });
+
+  it.each(['http', 'https'])(
+    'sends the first %s request with a key to its address, and nothing else',
+    async (scheme) => {
+      records = [a, b, d];
+      const agent = new undici.Agent({ connect: { ca: await listenWithTls() } });
+      const server = scheme === 'http' ? url : `https://api.test:${port + 1}`;
+      const paths = [...'abcdefgh'].map((key) => `/${key}`);
+      const placesOf = (create: () => ReturnType<typeof clientOf>) =>
+        Promise.all(paths.map(async (path) => (await create()(path)).text()));
+      const first = await placesOf(() => clientOf(agent, server, sticky()));
+      const client = clientOf(agent, server, sticky());
+      expect(await placesOf(() => client)).toEqual(first);
+      expect(await placesOf(() => client)).toEqual(first);
+      expect(new Set(first).size).toBeGreaterThan(1);
+      expect(methods).not.toContain('OPTIONS');
+    },
+  );
+
+  it('gives the name to a mock or a proxy, also if requests have keys', async () => {
+    const mock = new undici.MockAgent();
+    mock.disableNetConnect();
+    mock.get(url).intercept({ path: '/' }).reply(200, 'mocked').persist();
+    expect(await answersOf(clientOf(mock, url, sticky()))).toEqual(['mocked']);
+    const targets = await listenAsProxy();
+    const proxy = new undici.ProxyAgent(`http://${a}:${port + 1}`);
+    expect(await answersOf(clientOf(proxy, url, sticky()))).toEqual([d]);
+    expect([...targets]).toEqual([`api.test:${port}`]);
   });
 
   it('checks the certificate of each address against the name', async () => {

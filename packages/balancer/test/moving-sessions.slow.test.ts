@@ -64,7 +64,8 @@ const backups = [{ url: backup, priority: 1 }];
 
 describe.each([
   ['without backups', () => new RingHash(), []],
-  ['with a backup', () => tiers(100), backups],
+  ['with a backup', () => new RingHash(), backups],
+  ['with a backup in PriorityTiers', () => tiers(), backups],
 ])('%s', (_, strategy, others) => {
   const open = (...servers: readonly string[]) => new Site([...servers, ...others], { strategy: strategy() });
 
@@ -112,7 +113,7 @@ describe.each([
 });
 
 it('a backup gets sessions only while all other servers are down', async () => {
-  const site = new Site([a, b, ...backups], { strategy: tiers(100) });
+  const site = new Site([a, b, ...backups], { strategy: tiers() });
   const before = await site.places();
   for (const [failed, left] of [
     [a, b],
@@ -125,8 +126,8 @@ it('a backup gets sessions only while all other servers are down', async () => {
   expect(await site.places()).toEqual(before);
 });
 
-it('without overprovisioning, a failure moves sessions of a healthy server to the backup', async () => {
-  const site = new Site([a, b, ...backups], { strategy: tiers() });
+it('with little overprovisioning, a failure moves sessions of a healthy server to the backup', async () => {
+  const site = new Site([a, b, ...backups], { strategy: tiers(1.4) });
   const before = await site.places();
   site.down.add(a);
   await site.places();

@@ -93,20 +93,19 @@ class Run {
     const tiers = random.integer(1, 4);
     const weightMax = random.integer(1, 5);
     const keys = random.integer(1, 50);
-    this.#client = balancedFetch(
-      this.#servers.map(({ url }) => ({
-        url,
-        weight: random.integer(1, weightMax + 1),
-        priority: random.integer(0, tiers),
-      })),
-      {
-        strategy: tiers === 1 ? create() : new PriorityTiers({ random, strategy: create }),
-        budget: this.#budget,
-        keyOf: ({ path }) => `key ${Number(path.slice(1)) % keys}`,
-        nowMs: () => this.#nowMs,
-        fetch: (url, init) => this.#attempt(String(url), init?.signal),
-      },
-    );
+    const servers = this.#servers.map(({ url }) => ({
+      url,
+      weight: random.integer(1, weightMax + 1),
+      priority: random.integer(0, tiers),
+    }));
+    const strategy = tiers === 1 ? create() : new PriorityTiers({ random, strategy: create });
+    this.#client = balancedFetch(servers, {
+      strategy,
+      budget: this.#budget,
+      keyOf: strategy.usesKeys ? ({ path }) => `key ${Number(path.slice(1)) % keys}` : undefined,
+      nowMs: () => this.#nowMs,
+      fetch: (url, init) => this.#attempt(String(url), init?.signal),
+    });
   }
 
   async toEnd(): Promise<void> {

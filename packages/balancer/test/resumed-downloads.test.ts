@@ -1,19 +1,71 @@
-/** A download that undici resumes never joins the files of two servers. The slow file has the other cases. */
-import * as undici from 'undici';
-import { expect, it } from 'vitest';
-import { startDownload } from './resumed-downloads.js';
+/** A download that undici resumes is one version of its file, or fails. */
+import type { ServerResponse } from 'node:http';
+import { describe, expect, it } from 'vitest';
+import { intercept, passOn, retryAnything } from './intercepted.js';
+import { undicis } from './undicis.js';
 
-it("a download with a weak ETag stays on its server, also with the caller's own If-Match", async () => {
-  const { finish } = await startDownload(undici, { etags: ['W/"1"', 'W/"1"'], headers: { 'if-match': '*' } });
-  expect(await finish()).toBe('aaa');
-});
+describe.each(undicis)('a download with undici %i', (_, undici) => {
+  /**
+   * Reads a file of three equal letters. Each response breaks off after one letter, and has the next version of the
+   * file. Like many servers, these ignore `If-Match`.
+   */
+  async function download(
+    { etags = [], status = 200, headers = {} }: { etags?: string[]; status?: number; headers?: object },
+    interceptors: Parameters<typeof intercept>[1],
+  ) {
+    let unfinished: ServerResponse | undefined;
+    let requests = 0;
+    const { servers, balanced, dispatcher } = await intercept(undici, interceptors);
+    for (const server of servers)
+      server.handler = ({ headers: { range } }, response) => {
+        const start = Number(/(\d)-\d?$/.exec(range ?? '0-')?.[1]);
+        const etag = etags[requests] ?? etags[0];
+        if (etag !== undefined) response.setHeader('etag', etag);
+        if (range !== undefined) response.setHeader('content-range', `bytes ${start}-2/3`);
+        response.writeHead(range === undefined ? status : 206, { 'content-length': 3 - start });
+        response.write('abc'.charAt(requests++));
+        if (start === 2) response.end();
+        unfinished = start === 2 ? undefined : response;
+      };
+    const { body } = await undici.request('http://service/', { dispatcher, headers: headers as never });
+    let text = '';
+    try {
+      for await (const letter of body) {
+        text += String(letter);
+        unfinished?.destroy();
+      }
+    } catch (error) {
+      text += ` ${Object(error).code}`;
+    }
+    expect(balanced.balancer.status()).toMatchObject([{ inFlight: 0 }, { inFlight: 0 }]);
+    return { text, requests: servers.map((server) => server.requests.length).sort() };
+  }
+  const retry = undici.interceptors.retry({ minTimeout: 1 });
 
-it('a download without an ETag fails if its server was removed', async () => {
-  const { b, balanced, finish } = await startDownload(undici);
-  balanced.update([b.url]);
-  await expect(finish()).rejects.toMatchObject({
-    code: 'NO_SERVER',
-    effect: 'unknown',
-    message: expect.stringContaining('strong ETag'),
+  describe.each([
+    ['the retries of undici', [retry]],
+    ['another interceptor before the retries', [passOn, retry]],
+    ['retries after any error', [retryAnything(undici)]],
+  ])('and %s', (_name, interceptors) => {
+    it.each([
+      {},
+      { etags: ['W/"1"'] },
+      { etags: [''] },
+      { etags: ['"1"'], status: 404 },
+      { headers: { range: 'bytes=0-' } },
+      { headers: { 'if-match': '*' } },
+    ])('fails if the version cannot be checked: %j', async (options) => {
+      const { text, requests } = await download(options, interceptors);
+      expect(text).toMatch(/^a (UND_ERR_SOCKET|NOT_REPEATED)$/);
+      expect(requests).toEqual([0, 1]);
+    });
+
+    it('continues on other servers with a strong ETag', async () => {
+      expect(await download({ etags: ['"1"'] }, interceptors)).toEqual({ text: 'abc', requests: [1, 2] });
+    });
+  });
+
+  it('fails if the strong ETag changes', async () => {
+    expect((await download({ etags: ['"1"', '"2"', '"2"'] }, [retry])).text).toBe('a UND_ERR_REQ_RETRY');
   });
 });

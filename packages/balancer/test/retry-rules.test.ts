@@ -12,6 +12,7 @@ afterEach(() => void vi.useRealTimers());
 type Ending = number | string;
 
 const upload = (): RequestInit => ({ method: 'PUT', body: new ReadableStream(), duplex: 'half' });
+const writes = ['POST', 'PATCH', 'PUT', 'DELETE'].map((method) => ({ method }));
 const noBudget = () => new RetryBudget({ retriesPerRequest: 0, freePerSecond: 0 });
 
 /** Sends one request. */
@@ -43,8 +44,8 @@ function send(
 }
 
 describe('no retry follows', () => {
-  it.each([503, 'ECONNRESET'])('%s for a POST, a PATCH or a stream', async (ending) => {
-    for (const init of [{ method: 'POST' }, { method: 'PATCH' }, upload()]) {
+  it.each([503, 'ECONNRESET'])('%s for a write or a stream', async (ending) => {
+    for (const init of [...writes, { method: 'PUT', headers: { 'idempotency-key': '' } }, upload()]) {
       const { discarded, end } = send(init);
       expect([await end(0, ending), discarded]).toEqual([ending, []]);
     }

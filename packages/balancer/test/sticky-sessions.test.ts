@@ -3,7 +3,8 @@ import { Headers as UndiciHeaders, Request as UndiciRequest } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { balancedFetch, type KeyedRequest } from '../src/fetch/index.js';
 import { balance } from '../src/fetch/undici.js';
-import { Balancer, Maglev, RingHash } from '../src/index.js';
+import { Balancer, Maglev, PriorityTiers, Random, RingHash, type Strategy } from '../src/index.js';
+import { strategies } from './every-strategy.js';
 import { startServers, type TestServer } from './servers.js';
 import { undicis } from './undicis.js';
 
@@ -92,8 +93,15 @@ describe.each(undicis)('the interceptor with undici %i', (_version, { Agent, req
   });
 });
 
-it.each([balancedFetch, balance])('keyOf without a strategy is refused: %o', (create) => {
-  expect(() => create(urls(), { keyOf: ({ path }) => path })).toThrow('also pass strategy: new RingHash()');
+it.each([balancedFetch, balance])('keyOf is refused unless the strategy uses keys: %o', (create) => {
+  const open = (strategy?: Strategy) => () => create(urls(), { strategy, keyOf: ({ path }) => path });
+  expect(open()).toThrow('pass strategy: new RingHash()');
+  for (const [name, createStrategy] of Object.entries(strategies)) {
+    const strategy = () => createStrategy(new Random(1));
+    for (const each of [strategy(), new PriorityTiers({ strategy })])
+      if (name === 'RingHash' || name === 'Maglev') expect(open(each)).not.toThrow();
+      else expect(open(each)).toThrow('does not keep a key on one server');
+  }
 });
 
 it.each([RingHash, Maglev])('status() says when requests have no key: %o', (Strategy) => {

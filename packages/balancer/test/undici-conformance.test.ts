@@ -46,16 +46,13 @@ describe.each(undicis)('undici %i', (_version, { Agent, fetch, pipeline, request
     return get as typeof globalThis.fetch;
   }
 
-  // The interceptor replaces the origin of redirects too, so the unreachable server is never contacted.
-  const { 'to an unreachable server': _, ...redirectsWithin } = redirectCases;
-
   const withFetch = (run: FetchCase) => async () =>
     await compare((dispatcher, url) => run(fetchWith(dispatcher), url));
 
   describe.each([
     ['requests', requestCases],
     ['responses', responseCases],
-    ['redirects', redirectsWithin],
+    ['redirects', redirectCases],
     ['failures', failureCases],
   ])('fetch of undici: %s', (_, cases) => {
     it.each(Object.entries(cases))('%s', async (_name, run) => void (await withFetch(run)()));

@@ -32,6 +32,15 @@ export function isParserError(error: unknown): boolean {
   return [error, Object(error).cause].some((each) => each?.name === 'HTTPParserError');
 }
 
+/** Codes with which undici and Node refuse the arguments of a request. */
+const mistakeCodes =
+  /^UND_ERR_(INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMATCH)$|^ERR_(INVALID_(ARG_|CHAR|HTTP_TOKEN)|HTTP_INVALID_HEADER_VALUE)|^INVALID_ARGUMENT$/;
+
+/** Returns whether an error reports a request that cannot be sent to any server, such as one with a refused header. */
+export function isCallersMistake(error: unknown): boolean {
+  return mistakeCodes.test(codeOf(error) ?? '');
+}
+
 /** Returns whether the reason of an abort is a time limit, such as that of `AbortSignal.timeout`. */
 export function isTimeout(reason: unknown): boolean {
   return typeof reason === 'object' && reason !== null && 'name' in reason && reason.name === 'TimeoutError';

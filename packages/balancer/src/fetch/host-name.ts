@@ -5,8 +5,14 @@
  * an address: proxies, mocks, and those with their own DNS lookup. Not all can be recognized in advance. So requests
  * use the name until their dispatcher has been seen to connect directly to one of the name's addresses. Browsers and
  * mocked requests never report a connection, so with them this module does no DNS lookup.
+ *
+ * A request with a key must reach the right address at once, so it waits for a probe that writes nothing.
  */
 import { deferred } from '@synod/core/toolkit';
+import { isServerFault } from './error-codes.js';
+
+/** Sends a request through an undici dispatcher. */
+export type Dispatch = (options: object, handler: object) => unknown;
 
 /** Once the addresses are this old, the next request starts a new lookup. The system's resolver reports no TTL. */
 export const refreshMs = 5000;
@@ -38,6 +44,8 @@ export class HostName {
   readonly #onChange: () => void;
   /** The dispatchers that connect to the addresses of the name. */
   readonly #direct = new WeakSet<object>();
+  /** The dispatchers that {@link learn} has probed: the probe while it runs, and `undefined` afterwards. */
+  readonly #learning = new WeakMap<object, Promise<void> | undefined>();
   /** The address to which the first dispatcher in `#direct` has connected. */
   #peer: string | undefined;
   #addresses: readonly string[] = [];
@@ -69,9 +77,43 @@ export class HostName {
     return this.#direct.has(dispatcher);
   }
 
-  /** Finds out where a dispatcher has connected. Call it just before undici writes a request to the name. */
-  async probe(dispatcher: object, nowMs: number): Promise<void> {
-    const peer = await this.#nextPeer();
+  /**
+   * Finds out where a dispatcher connects, with a request that is aborted before its first byte. Does that once for
+   * each dispatcher, or until a connection succeeds.
+   *
+   * @returns A promise that never rejects; `undefined` if the answer is known.
+   */
+  learn(dispatcher: object, dispatch: Dispatch, nowMs: number): Promise<void> | undefined {
+    if (this.#learning.has(dispatcher)) return this.#learning.get(dispatcher);
+    const { promise, resolve } = deferred<boolean>();
+    let hasStarted = false;
+    const start = (abort: (reason: Error) => void) => {
+      hasStarted = true;
+      const stop = () => abort(new DOMException('the probe has its result', 'AbortError'));
+      void this.probe(dispatcher, nowMs, stop).finally(() => resolve(true));
+    };
+    const fail = (error: unknown) => void (hasStarted || resolve(!isServerFault(error)));
+    const learning = promise.then((isKnown) => {
+      if (isKnown) this.#learning.set(dispatcher, undefined);
+      else this.#learning.delete(dispatcher);
+    });
+    this.#learning.set(dispatcher, learning);
+    try {
+      // The method is harmless, because an abort can come too late for HTTP/2.
+      dispatch({ origin: this.#url.origin, path: '/', method: 'OPTIONS' }, probeHandler(start, fail));
+    } catch (error) {
+      fail(error);
+    }
+    return learning;
+  }
+
+  /**
+   * Finds out where a dispatcher has connected. Call it just before undici writes a request to the name.
+   *
+   * @param stop - Aborts that request. Is called as soon as the request is no longer needed, possibly twice.
+   */
+  async probe(dispatcher: object, nowMs: number, stop?: () => void): Promise<void> {
+    const peer = await this.#nextPeer(stop);
     if (peer === undefined) return;
     if (Math.abs(nowMs - this.#lookedUpAtMs) >= refreshMs) this.#lookUp(nowMs);
     await this.#lookup;
@@ -97,21 +139,25 @@ export class HostName {
    * Returns the remote address of the socket to which undici is about to write a request for this origin. Returns
    * `undefined` if undici does not write it before the next microtask.
    */
-  async #nextPeer(): Promise<string | undefined> {
+  async #nextPeer(stop?: () => void): Promise<string | undefined> {
     const { origin, port, protocol } = this.#url;
     const ownPort = Number(port || (protocol === 'https:' ? 443 : 80));
     const channel = globalThis.process
       ?.getBuiltinModule?.('node:diagnostics_channel')
       ?.channel('undici:client:sendHeaders');
-    const sent: SentHeaders[] = [];
-    const listener = (message: unknown) => sent.push(Object(message));
+    const peers: (string | undefined)[] = [];
+    const listener = (message: unknown) => {
+      const { request, socket }: SentHeaders = Object(message);
+      // Read the socket first, because the abort closes it.
+      const { remoteAddress, remotePort } = socket ?? {};
+      peers.push(String(request?.origin) === origin && remotePort === ownPort ? remoteAddress : undefined);
+      stop?.();
+    };
     channel?.subscribe(listener);
     await Promise.resolve();
     channel?.unsubscribe(listener);
-    const { request, socket } = sent[0] ?? {};
-    return String(request?.origin) === origin && socket?.remotePort === ownPort
-      ? socket.remoteAddress
-      : undefined;
+    stop?.();
+    return peers[0];
   }
 
   #lookUp(nowMs: number): void {
@@ -151,6 +197,27 @@ export class HostName {
     this.origins = origins;
     this.#onChange();
   }
+}
+
+/** Creates a handler for any version of undici that reports only the start and the error of its request. */
+function probeHandler(
+  start: (abort: (reason: Error) => void) => void,
+  fail: (error: unknown) => void,
+): object {
+  const ignore = () => true;
+  return {
+    onRequestStart: (controller: { abort(reason: Error): void }) =>
+      start((reason) => controller.abort(reason)),
+    onResponseStart: ignore,
+    onResponseData: ignore,
+    onResponseEnd: () => fail(undefined),
+    onResponseError: (_: unknown, error: unknown) => fail(error),
+    onConnect: start,
+    onHeaders: ignore,
+    onData: ignore,
+    onComplete: () => fail(undefined),
+    onError: fail,
+  };
 }
 
 /** Returns whether the environment sets a proxy, and `NO_PROXY` exempts a name from it. */

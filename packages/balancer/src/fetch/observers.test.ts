@@ -10,7 +10,13 @@ describe.each([
 ])('a request whose handler has %s', (onStart, onStatus) => {
   /** Dispatches requests for one `fetch`. The test calls the latest handler in the place of undici. */
   function dispatched(requests: number) {
-    const tracker = { route: ignore, starting: ignore, statusReceived: ignore, ended: ignore };
+    const tracker = {
+      learnAddresses: () => undefined,
+      route: ignore,
+      starting: ignore,
+      statusReceived: ignore,
+      ended: ignore,
+    };
     const observer = new FetchObserver(tracker, origin);
     const handlers: object[] = [];
     const given = { dispatch: (_: object, handler: object) => handlers.push(handler) };

@@ -11,3 +11,12 @@ it('counts abandoned requests as failures soon while other servers answer, and l
   };
   expect([firstFailure(true), firstFailure(false)]).toEqual([2, 5]);
 });
+
+it('counts the abandoned requests of one key once', () => {
+  const servers = new SilentServers();
+  const abandon = (key: string) => {
+    servers.answered('other', 1);
+    return servers.abandoned('slow', 250, key);
+  };
+  expect([...'aaaaaaaababc'].map(abandon).indexOf(true)).toBe(11);
+});

@@ -69,6 +69,9 @@ export interface Health {
    */
   lastResort?(candidates: readonly Slot[]): Slot | undefined;
 
+  /** Returns whether an endpoint has the share 0 only because of its requests in flight. */
+  isFull?(slot: Slot): boolean;
+
   /** Called when a request is sent to an endpoint. */
   picked?(slot: Slot, nowMs: number): void;
 

@@ -55,6 +55,8 @@ const passesMax = 3;
  */
 export class AdaptiveRoundRobin implements Strategy {
   readonly name = 'adaptive round robin';
+  /** {@inheritDoc Strategy.usesKeys} */
+  readonly usesKeys = false;
   readonly #random: Random;
   /** The endpoints that can be picked. */
   readonly #queue = new TurnQueue<Entry>();

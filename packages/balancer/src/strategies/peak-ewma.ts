@@ -54,6 +54,8 @@ const costMsMin = 1e-3;
  */
 export class PeakEwma implements Strategy {
   readonly name = 'peak EWMA';
+  /** {@inheritDoc Strategy.usesKeys} */
+  readonly usesKeys = false;
   readonly #random: Random;
   readonly #choices: number;
   /** Slots drawn for the current pick. The array is reused, so it may end with stale slots from earlier picks. */

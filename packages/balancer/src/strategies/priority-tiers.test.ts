@@ -144,7 +144,11 @@ describe('priority tiers', () => {
 it('a key stays in one tier, and the keys are divided like the load', () => {
   const { endpoints, mark } = groups([50, 100]);
   const health = new EndpointHealth();
-  const tiers = new PriorityTiers({ random, strategy: () => new RingHash({ pointsPerWeight: 4 }) });
+  const tiers = new PriorityTiers({
+    random,
+    overprovisioning: 1.4,
+    strategy: () => new RingHash({ pointsPerWeight: 4 }),
+  });
   const balancer = new Balancer({ endpoints, health, strategy: tiers });
   mark(health);
   const owners = () =>

@@ -14,6 +14,15 @@ export interface Strategy {
   /** Name for error messages. */
   readonly name: string;
 
+  /** Whether requests with the same key go to the same endpoint. If it is `false`, the option `keyOf` is refused. */
+  readonly usesKeys?: boolean | undefined;
+
+  /**
+   * Whether the strategy applies the endpoints' `priority` itself. Otherwise an endpoint has the weight 0 in the view
+   * while one with a preferred priority can take the request.
+   */
+  readonly usesPriority?: boolean | undefined;
+
   /**
    * Called when the set has changed. Slots that were in `view.slots` before keep their state; slots in `view.added`
    * start with new state.

@@ -37,6 +37,8 @@ const skippedMax = 128;
  */
 export class SmoothWeightedRoundRobin implements Strategy {
   readonly name = 'smooth weighted round robin';
+  /** {@inheritDoc Strategy.usesKeys} */
+  readonly usesKeys = false;
   readonly #turns: SmoothTurns;
   #view: EndpointView | undefined;
 

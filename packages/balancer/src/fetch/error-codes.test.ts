@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isServerFault, wasNeverSent } from './exchange.js';
+import { isServerFault, wasNeverSent } from './error-codes.js';
 
 it.each([
   ['ERR_HTTP2_ERROR', true],
