@@ -8,6 +8,7 @@ import { readForSender, segmentBytes } from '../src/ack-retry/segment-codec.js';
 import type { SegmentToSender } from '../src/ack-retry/segments.js';
 import { decodeHeartbeat } from '../src/stream/heartbeat.js';
 import { DeliveryStream } from '../src/stream/index.js';
+import { invalidRecord } from '../src/stream/tls.js';
 import { after, hasClosed, Link, useVirtualTime, wait } from './stream-link.js';
 
 useVirtualTime();
@@ -126,6 +127,8 @@ describe('if a server ends automatically', () => {
     ['for await', (stream) => text(stream)],
     ['an iterator', (stream) => text(stream.iterator({ destroyOnReturn: false }))],
     ['a pipeline', (stream) => pipeline(stream, new PassThrough().resume())],
+    ['a `data` listener', (stream) => finished(stream.on('data', () => {}))],
+    ['a `readable` listener', (stream) => finished(stream.on('readable', () => stream.read()))],
   ];
 
   it.each(readers)('a client that reads with %s fails, whenever it begins', async (_, read) => {
@@ -166,6 +169,18 @@ describe('if a server ends automatically', () => {
     if (resumes) client.resume();
     expect(await after(1000, finished(client.end('file')), text(server))).toEqual([undefined, 'file']);
   });
+});
+
+it('a stream under TLS closes without an end if the last record, in any pieces, is the invalid one', async () => {
+  const { client, server } = await connected();
+  // A TLS socket adds a listener, and then reads the property.
+  expect(client.on('data', () => {}).allowHalfOpen).toBe(false);
+  client.end('question');
+  server.write(invalidRecord.subarray(0, 10));
+  await wait(500);
+  server.end(invalidRecord.subarray(10), () => server.destroy());
+  expect(await after(29_000, finished(client))).toEqual(['pending']);
+  expect(await after(2000, finished(client))).toEqual(['ERR_STREAM_PREMATURE_CLOSE']);
 });
 
 describe.each(['ended', 'disconnected'])('a reader that begins after the peer has %s', (state) => {

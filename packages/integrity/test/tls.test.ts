@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { finished, pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, createServer, type TLSSocket } from 'node:tls';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { StreamOptions } from '../src/stream/index.js';
 import { Link } from './stream-link.js';
 
@@ -113,9 +113,23 @@ describe.each([
       server.on('data', (chunk) => String(chunk).endsWith('\n') && client.destroy());
       client.write('\r\n', () => moment === 'written' && client.destroy());
       await expect(read).rejects.toThrow();
+      // Node.js leaves a socket open after a TLS error. The stream would close it only after `deadAfterMs`.
+      server.destroy();
       await errorsAtClose;
     },
   );
+
+  it('without an end for the reader if an answer is cut after two bytes', async () => {
+    const { link, client, server, errorsAtClose } = await open({ allowHalfOpen: true });
+    const onEnd = vi.fn();
+    client.on('end', onEnd).end('question');
+    await Promise.all([once(server.resume(), 'end'), once(client, 'finish')]);
+    server.write('\r\n', () => server.destroy());
+    await Promise.all([once(client.resume(), 'error'), once(link.client, 'disconnect')]);
+    client.destroy();
+    await errorsAtClose;
+    expect(onEnd).not.toHaveBeenCalled();
+  });
 
   it('with an error for the reader if the writer gives up', async () => {
     const { client, server, errorsAtClose } = await open();
