@@ -28,6 +28,7 @@ it('calls of any kinds start in order', async () => {
     slow: withSchema(slow, record),
     wrappedImmediate: (input: Input, call: IncomingCall) => withSchema(immediate, record)(input, call),
     wrappedSlow: (input: Input, call: IncomingCall) => withSchema(slow, record)(input, call),
+    withContext: (input: Input, call: IncomingCall) => withSchema(slow, record)(input, { ...call }),
     refused: withSchema(
       schemaOf<Input>(() => nextTurn().then(() => ({ issues: [{ message: 'no' }] }))),
       record,

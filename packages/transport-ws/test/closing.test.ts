@@ -3,7 +3,7 @@ import { type Clock, Random } from '@synod/core';
 import { ManualClock } from '@synod/core/memory';
 import { deferred } from '@synod/core/toolkit';
 import { FaultProxy, reservePorts } from '@synod/testing/internal/processes';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { platformClock } from '../src/callbacks.js';
 import { sealHello } from '../src/handshake/handshake-frames.js';
 import { createWebSocketTransport, TransportListenError } from '../src/index.js';
@@ -142,6 +142,23 @@ describe('close', () => {
     clock.advance(waitMs);
     expect(await closing).toMatchObject({ unconfirmed: ['b'] });
     proxy.close();
+  });
+
+  it('ends its wait sooner if a later call has a shorter drainMs, but not if that has none', async () => {
+    const clock = new ManualClock();
+    const { a, b } = await startPair({ clock, heartbeatMs: 3_600_000 }, { heartbeatMs: 3_600_000 });
+    b.transport.handle('endless', () => new Promise(() => {}));
+    const onFailure = vi.fn();
+    a.transport.call('b', 'endless', undefined, { timeoutMs: 120_000 }).catch(onFailure);
+    const closings = [a.transport.close({ drainMs: 60_000 }), a.transport.close()];
+    await nextTurn();
+    clock.advance(30_000);
+    await nextTurn();
+    expect(onFailure).not.toHaveBeenCalled();
+    const report = await a.transport.close({ drainMs: 0 });
+    expect([report, ...(await Promise.all(closings))]).toEqual(
+      Array(3).fill({ unconfirmed: ['b'], payloadsLost: 0 }),
+    );
   });
 
   it('can be called from a callback', async () => {

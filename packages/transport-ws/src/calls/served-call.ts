@@ -17,17 +17,22 @@ export type CallItem = Extract<ExchangeItem, { type: 'call' }>;
 export const typedHandlers = new WeakSet<CallHandler>();
 
 /**
+ * The call whose handler runs and has not awaited anything yet. Only such a call can make later ones wait. It is not
+ * taken from a method's arguments, because a wrapper may pass on a copy with further properties.
+ */
+let startingCall: ServedCall | undefined;
+
+/**
  * Calls `start` with `input`, once that is known and the peer's earlier calls have started. The peer's later calls
  * wait until then. `start` is called synchronously if there is nothing to wait for, and never if the call is aborted
  * during the wait.
  */
 export function startAfter<Input, Result>(
-  call: IncomingCall,
   input: Input | Promise<Input>,
   start: (input: Input) => Result,
 ): Result | Promise<Result> {
-  const isOrdered = call instanceof ServedCall && call.isStarting;
-  if (isOrdered && (input instanceof Promise || !call.isNext)) return call.waitForTurn(input, start);
+  const call = startingCall;
+  if (call !== undefined && (input instanceof Promise || !call.isNext)) return call.waitForTurn(input, start);
   return input instanceof Promise ? input.then(start) : start(input);
 }
 
@@ -41,8 +46,6 @@ export class ServedCall implements IncomingCall {
   #failure: Failure | undefined;
   #controller: AbortController | undefined;
   stopTimer: (() => void) | undefined;
-  /** Whether the handler runs and has not awaited anything yet. Only then can it make later calls wait. */
-  isStarting = false;
   readonly #order: StartOrder<ServedCall>;
   readonly #guard: CallbackGuard;
   readonly #onAborted: () => void;
@@ -71,11 +74,12 @@ export class ServedCall implements IncomingCall {
   /** Calls a handler. Throws the reason of the signal instead if the call is aborted. */
   start<Input, Result>(handler: (input: Input) => Result, input: Input): Result {
     if (this.aborted) throw this.signal.reason;
-    this.isStarting = true;
+    const outer = startingCall;
+    startingCall = this;
     try {
       return handler(input);
     } finally {
-      this.isStarting = false;
+      startingCall = outer;
     }
   }
 
