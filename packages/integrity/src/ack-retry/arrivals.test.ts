@@ -9,7 +9,7 @@ it('reports no more ranges than a sender accepts', () => {
     blocks.hold(number, new Uint8Array(1));
     transmissions.add(number, 0, true);
   }
-  expect(blocks.ranges(rangesMax)).toEqual(Array(2 * rangesMax).fill(1));
+  expect(blocks.ranges()).toEqual(Array(2 * rangesMax).fill(1));
   expect(transmissions.report()).toEqual([0, ...Array(2 * rangesMax - 1).fill(1)]);
 });
 
