@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type BalancedFetch, balancedFetch } from '../src/fetch/index.js';
 import { EndpointHealth, RingHash } from '../src/index.js';
 import { intercept, twoServers } from './intercepted.js';
+import { undicis } from './undicis.js';
 
 const total = ({ balancer }: Pick<BalancedFetch, 'balancer'>, result: 'failure' | 'cancelled') =>
   balancer.status().reduce((sum, { requests }) => sum + requests[result], 0);
@@ -50,6 +51,41 @@ it('an exception of a wrapper around fetch is no failure', async () => {
   send.mockRejectedValue(new Error('no token'));
   await expect(client('/')).rejects.toThrow('no token');
   expect(total(client, 'failure')).toBe(0);
+});
+
+it("a dead token service of a wrapper around fetch is no failure of a server", async () => {
+  const [server, tokens] = await twoServers();
+  const send: typeof fetch = async (url, init) => {
+    await (await fetch(tokens.url, { headers: { connection: 'close' } })).text();
+    return await fetch(url, init);
+  };
+  const client = balancedFetch([server.url], { fetch: send });
+  await (await client('/')).text();
+  await tokens.stop();
+  await expect(client('/')).rejects.toThrow();
+  expect(total(client, 'failure')).toBe(0);
+});
+
+describe.each(undicis)('with the interceptor and undici %i, a web stream is no failure', (_, undici) => {
+  it.each([
+    ['request', 'stalls'],
+    ['request', 'breaks'],
+    ['fetch', 'stalls'],
+    ['fetch', 'breaks'],
+  ] as const)('if the source of %s %s', async (send, mishap) => {
+    const { servers, balanced, dispatcher } = await intercept(undici, []);
+    const caller = new AbortController();
+    const { readable, writable } = new TransformStream();
+    const source = writable.getWriter();
+    void source.write(Buffer.from('first part'));
+    const init = { method: 'POST', body: readable, signal: caller.signal, duplex: 'half', dispatcher };
+    const sent = undici[send]('http://service/', init as never);
+    await vi.waitUntil(() => servers.some(({ requests }) => requests.length > 0), { timeout: 60_000 });
+    if (mishap === 'stalls') caller.abort(new DOMException('late', 'TimeoutError'));
+    else void source.abort(Object.assign(new Error('the source is gone'), { code: 'ECONNRESET' }));
+    await expect(sent).rejects.toThrow();
+    await expect.poll(() => [total(balanced, 'failure'), total(balanced, 'cancelled')]).toEqual([0, 1]);
+  });
 });
 
 describe.each(['balancedFetch', 'the interceptor'])('with %s, an upload is no failure', (kind) => {

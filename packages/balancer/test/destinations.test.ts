@@ -32,6 +32,19 @@ describe.each(undicis)('the interceptor with undici %i', (_, undici) => {
     expect(storage.requests).toEqual(['GET /file']);
   });
 
+  it.each([{}, { origin: 'http://service' }])(
+    'sends a request or a redirect for one of the servers to that server, with %o',
+    async (options) => {
+      const { servers, request, fetch } = await open(options);
+      const [a, b] = servers;
+      for (const server of servers) server.handler = redirectTo(`${b.url}/file`);
+      for (const send of [request, fetch]) await send('http://service/old');
+      for (const send of [request, fetch]) await send(`${b.url}/file`);
+      expect(a.requests).not.toContain('GET /file');
+      expect(b.requests.filter((each) => each === 'GET /file')).toHaveLength(4);
+    },
+  );
+
   it('refuses a second origin, and an address that is no server', async () => {
     const { servers, request } = await open();
     const [other] = await twoServers();

@@ -216,6 +216,20 @@ describe(...needs('Linux', "Node's fetch"), () => {
     },
   );
 
+  it('sends a key to its address if that became known while a wrapper of fetch waited', async () => {
+    let earlier: Promise<unknown> = Promise.resolve();
+    const inTurn: typeof fetch = (...request) => {
+      const response = earlier.then(() => fetch(...request));
+      earlier = response;
+      return response;
+    };
+    const keyOf = ({ path }: { path: string }) => path;
+    const client = balancedFetch([url], { ...clock, fetch: inTurn, strategy: new RingHash(), keyOf });
+    const places = () =>
+      Promise.all(Array.from({ length: 12 }, async (_, key) => (await client(`/${key}`)).text()));
+    expect(await places()).toEqual(await places());
+  });
+
   it("divides a name's weight among its addresses, and drains them together", async () => {
     const client = balancedFetch([url], clock);
     await answersOf(client);

@@ -1,4 +1,5 @@
 /** A write that a server may have received is not sent again, whoever retries. */
+import { deferred } from '@synod/core/toolkit';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';
 import { balance } from '../src/fetch/undici.js';
@@ -8,7 +9,7 @@ import { undicis } from './undicis.js';
 
 const cut: RequestHandler = (request) => void request.socket.destroy();
 
-describe.each(undicis)('the interceptor with undici %i', (_, undici) => {
+describe.each(undicis)('the interceptor with undici %i', (version, undici) => {
   const retry = undici.interceptors.retry({ minTimeout: 1, maxRetries: 1 });
 
   /** Returns the status or the code of the error, and the number of requests that have arrived. */
@@ -61,6 +62,38 @@ describe.each(undicis)('the interceptor with undici %i', (_, undici) => {
       undici.request('http://service/', { dispatcher, method: 'PUT', body: 'x' }),
     ).rejects.toThrow();
     expect(server.requests).toHaveLength(1);
+  });
+
+  it.each([cut, status(504)])('does not repeat a PUT if the page that shows its result fails', async (fail) => {
+    const showing: RequestHandler = (request, response, body) =>
+      request.method === 'PUT'
+        ? void response.writeHead(303, { location: '/result' }).end()
+        : fail(request, response, body);
+    const redirect = undici.interceptors.redirect({ maxRedirections: 1 });
+    expect((await put([redirect, retry], showing))[1]).toBe(2);
+  });
+
+  it('sends each request of a handler that is used again, also after a failure', async () => {
+    const { servers, dispatcher } = await intercept(undici, []);
+    const received: string[] = [];
+    for (const server of servers)
+      server.handler = (_request, response, body) => {
+        received.push(body);
+        response.writeHead(404).end();
+      };
+    let ended = deferred();
+    const ignore = () => true;
+    const end = () => ended.resolve();
+    const legacy = { onConnect: ignore, onHeaders: ignore, onData: ignore, onComplete: end, onError: end };
+    const handler = { ...legacy, onRequestStart: ignore, onResponseEnd: end, onResponseError: end };
+    const body = Buffer.alloc(1);
+    for (const text of 'ab') {
+      ended = deferred();
+      const options = { origin: 'http://service', path: '/', method: 'POST', body: body.fill(text) };
+      dispatcher.dispatch(options, version === 6 ? legacy : handler);
+      await ended.promise;
+    }
+    expect(received).toEqual(['a', 'b']);
   });
 
   it('follows the redirect of a PUT', async () => {

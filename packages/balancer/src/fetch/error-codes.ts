@@ -63,17 +63,28 @@ export function isServerFault(error: unknown): boolean {
  */
 export function wasNeverSent(error: unknown, origin: string): boolean {
   if (isBlockedPort(error)) return true;
-  const url = new URL(origin);
-  const host = url.hostname.replace(/^\[|\]$/g, '');
-  const ownPort = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
-  const isAddress = /^[\d.]+$|:/.test(host);
-  return someCause(error, ({ code, syscall, message, hostname = host, address = host, port = ownPort }) => {
-    if (hostname !== host || port !== ownPort || (isAddress && address !== host)) return false;
+  return someCause(error, (cause) => {
+    if (namesAnotherHost(cause, origin)) return false;
+    const { code, syscall, message } = cause;
     // If the failed system call is `read` or `write`, the connection was already open and may have carried the request.
     // node-fetch names the call only in its message, as in "read ECONNREFUSED".
     const call = syscall ?? /(read|write) E/.exec(String(message))?.[1];
     return connectCodes.has(code) && call !== 'read' && call !== 'write';
   });
+}
+
+/** Returns whether an error is about another host or port than that of a server, such as a token service. */
+export function isAboutAnotherHost(error: unknown, origin: string): boolean {
+  return someCause(error, (cause) => namesAnotherHost(cause, origin));
+}
+
+function namesAnotherHost(error: CodedError, origin: string): boolean {
+  const url = new URL(origin);
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const ownPort = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
+  const isAddress = /^[\d.]+$|:/.test(host);
+  const { hostname = host, address = host, port = ownPort } = error;
+  return hostname !== host || port !== ownPort || (isAddress && address !== host);
 }
 
 /** Returns whether `fetch` has refused the port of another protocol, such as 6000. That error has no code. */

@@ -7,6 +7,11 @@ import { SynodError } from '@synod/core';
 import { headerOf } from './headers.js';
 import { isRepeatable } from './repeating.js';
 
+/** Returns whether a handler is the `RetryHandler` of any version of undici, which belongs to one request. */
+export function isRetryHandler(handler: object): boolean {
+  return 'retryOpts' in handler;
+}
+
 /** Follows one attempt, to decide whether its request may be dispatched again. */
 export class RetryGuard {
   readonly #method: string;
@@ -48,6 +53,11 @@ export class RetryGuard {
     this.#error = error;
   }
 
+  /** Whether the response is a complete redirect, which asks for a further request. */
+  get isRedirected(): boolean {
+    return this.#status >= 300 && this.#status < 400 && this.#isComplete;
+  }
+
   /** Whether the request must not be dispatched again. */
   get isFinal(): boolean {
     return this.#mayHaveWritten || this.#isCut;
@@ -68,10 +78,9 @@ export class RetryGuard {
   }
 
   get #mayHaveWritten(): boolean {
-    // A redirect asks for a further request, and a demand for credentials says that nothing was executed.
-    const isRedirect = this.#status >= 300 && this.#status < 400 && this.#isComplete;
+    // A demand for credentials says that nothing was executed.
     const needsCredentials = this.#status === 401 || this.#status === 407;
-    return this.#hasStarted && !this.isRepeatable && !isRedirect && !needsCredentials;
+    return this.#hasStarted && !this.isRepeatable && !this.isRedirected && !needsCredentials;
   }
 
   get #isCut(): boolean {

@@ -35,7 +35,8 @@ export class ServiceOrigin {
 
   /**
    * Returns whether a request goes to the servers. Without the option `origin`, the first request names the service,
-   * unless it has an IP address and a port, which name one machine.
+   * unless it has an IP address and a port of no server, which name one machine. Any other request for a server's
+   * origin, such as a redirect to the server that holds a file, is meant for that server alone.
    *
    * @throws InvalidArgumentError when it cannot be known which destination the caller means.
    */
@@ -46,11 +47,11 @@ export class ServiceOrigin {
     if (url === undefined) return false;
     const { origin } = url;
     if (origin === this.#origin) return true;
+    if (this.#isGiven) return false;
     const isServer = this.#servers.has(origin);
-    if (this.#isGiven) return isServer;
     if (isServer || !(isIpOrigin(origin) && url.port !== '')) this.#origin ??= origin;
-    if (isServer || origin === this.#origin) return true;
-    if (this.#foreign.has(origin)) return false;
+    if (origin === this.#origin) return true;
+    if (isServer || this.#foreign.has(origin)) return false;
     throw new InvalidArgumentError(
       `the request is for ${origin}, which is neither ${this.#origin ?? 'a name for the servers'} nor a server: pass balance(servers, { origin }) with the origin that stands for the servers, so that other requests go to their own origin`,
     );
@@ -72,7 +73,7 @@ export class ServiceOrigin {
     const target = location === undefined ? undefined : parseUrl(location, base);
     if (target === undefined) return;
     const { origin, pathname, search } = target;
-    if (origin !== base && origin !== this.#origin && !this.#servers.has(origin))
+    if (origin !== base && origin !== this.#origin)
       remember(this.#foreign, origin, true);
     else if (server?.prefix && `${pathname}/`.startsWith(`${server.prefix}/`))
       remember(this.#unprefixed, pathname + search, pathname.slice(server.prefix.length) + search);
