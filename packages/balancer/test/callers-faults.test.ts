@@ -44,6 +44,17 @@ it('a header that fetch refuses is neither a failure nor retried', async () => {
   expect([total(client, 'failure'), total(client, 'cancelled')]).toEqual([0, 1]);
 });
 
+it.each([
+  ['Deno refuses a header', 'failed to parse header value'],
+  ['Deno refuses a redirect', "Fetch failed: Encountered redirect while redirect mode is set to 'error'"],
+  ['Bun refuses a redirect', 'UnexpectedRedirect fetching "http://10.0.0.1/"'],
+])('if %s, that is neither a failure nor retried', async (_, message) => {
+  const send = () => Promise.reject(new TypeError(message));
+  const client = balancedFetch(['http://10.0.0.1', 'http://10.0.0.2'], { fetch: send });
+  await expect(client('/')).rejects.toThrow(message);
+  expect([total(client, 'failure'), total(client, 'cancelled')]).toEqual([0, 1]);
+});
+
 it('an exception of a wrapper around fetch is no failure', async () => {
   const send = vi.fn(fetch);
   const client = balancedFetch([(await twoServers())[0].url], { fetch: send });
@@ -53,7 +64,7 @@ it('an exception of a wrapper around fetch is no failure', async () => {
   expect(total(client, 'failure')).toBe(0);
 });
 
-it("a dead token service of a wrapper around fetch is no failure of a server", async () => {
+it('a dead token service of a wrapper around fetch is no failure of a server', async () => {
   const [server, tokens] = await twoServers();
   const send: typeof fetch = async (url, init) => {
     await (await fetch(tokens.url, { headers: { connection: 'close' } })).text();

@@ -64,14 +64,17 @@ describe.each(undicis)('the interceptor with undici %i', (version, undici) => {
     expect(server.requests).toHaveLength(1);
   });
 
-  it.each([cut, status(504)])('does not repeat a PUT if the page that shows its result fails', async (fail) => {
-    const showing: RequestHandler = (request, response, body) =>
-      request.method === 'PUT'
-        ? void response.writeHead(303, { location: '/result' }).end()
-        : fail(request, response, body);
-    const redirect = undici.interceptors.redirect({ maxRedirections: 1 });
-    expect((await put([redirect, retry], showing))[1]).toBe(2);
-  });
+  it.each([cut, status(504)])(
+    'does not repeat a PUT if the page that shows its result fails',
+    async (fail) => {
+      const showing: RequestHandler = (request, response, body) =>
+        request.method === 'PUT'
+          ? void response.writeHead(303, { location: '/result' }).end()
+          : fail(request, response, body);
+      const redirect = undici.interceptors.redirect({ maxRedirections: 1 });
+      expect((await put([redirect, retry], showing))[1]).toBe(2);
+    },
+  );
 
   it('sends each request of a handler that is used again, also after a failure', async () => {
     const { servers, dispatcher } = await intercept(undici, []);

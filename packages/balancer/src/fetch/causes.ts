@@ -35,10 +35,12 @@ export function isParserError(error: unknown): boolean {
 /** Codes with which undici and Node refuse the arguments of a request. */
 const mistakeCodes =
   /^UND_ERR_(INVALID_ARG|NOT_SUPPORTED|REQ_CONTENT_LENGTH_MISMATCH)$|^ERR_(INVALID_(ARG_|CHAR|HTTP_TOKEN)|HTTP_INVALID_HEADER_VALUE)|^INVALID_ARGUMENT$/;
+/** Messages of Deno, Bun and node-fetch for a refused header, and for a redirect that the caller has forbidden. */
+const mistakeMessages = /^failed to parse header|^UnexpectedRedirect |redirect mode is set to '?error/;
 
 /** Returns whether an error reports a request that cannot be sent to any server, such as one with a refused header. */
 export function isCallersMistake(error: unknown): boolean {
-  return mistakeCodes.test(codeOf(error) ?? '');
+  return mistakeCodes.test(codeOf(error) ?? '') || mistakeMessages.test(String(Object(error).message));
 }
 
 /** Returns whether the reason of an abort is a time limit, such as that of `AbortSignal.timeout`. */

@@ -73,8 +73,7 @@ export class ServiceOrigin {
     const target = location === undefined ? undefined : parseUrl(location, base);
     if (target === undefined) return;
     const { origin, pathname, search } = target;
-    if (origin !== base && origin !== this.#origin)
-      remember(this.#foreign, origin, true);
+    if (origin !== base && origin !== this.#origin) remember(this.#foreign, origin, true);
     else if (server?.prefix && `${pathname}/`.startsWith(`${server.prefix}/`))
       remember(this.#unprefixed, pathname + search, pathname.slice(server.prefix.length) + search);
   }
