@@ -4,7 +4,9 @@
 import * as path from 'node:path';
 import { root, workspaces } from './pm.mjs';
 
-const ground = ['core', 'integrity', 'balancer', 'linearizability'];
+/** Private packages, which the builds of their users include. */
+const bundled = ['checked-machine', 'engine-parts'];
+const ground = ['core', 'integrity', 'balancer', 'linearizability', ...bundled];
 /** Libraries that may import packages of the middle layer, as programs do. */
 const composing = ['etcd-server', 'node', 'simulator', 'synod', 'telemetry'];
 const libraries = workspaces().filter(({ directory }) => directory.startsWith('packages/'));
@@ -43,7 +45,30 @@ const nodeLayers = [
   'system/',
   '(index|internal|system|backup).ts',
 ];
-const inNode = (places) => `^packages/node/src/(${places.join('|')})`;
+/** Folders and files of `packages/core/src`, lowest first. */
+const coreLayers = [
+  '(describe-value|errors|ids|options).ts',
+  'checks/',
+  'encoding/',
+  'random.ts',
+  'log/',
+  'contracts/',
+  'engine/',
+  '(abort-listeners|address-key|call-timeout|deferred|monotonic-clock|output|shared-lookup).ts',
+  'memory/',
+  'recording/',
+  '(index|toolkit).ts',
+];
+const inSource = (name, places) => `^packages/${name}/src/(${places.join('|')})`;
+const inNode = (places) => inSource('node', places);
+const importsDownwards = (name, layers) =>
+  layers.map((layer, position) => ({
+    name: `${name}-imports-downwards`,
+    severity: 'error',
+    comment: `A file of packages/${name}/src imports only from its own place in ${name}Layers, and from those before it.`,
+    from: { path: inSource(name, [layer]), pathNot: tests },
+    to: { path: `^packages/${name}/src/`, pathNot: inSource(name, layers.slice(0, position + 1)) },
+  }));
 const dashboardDocuments = '^apps/dashboard/src/gateway/documents[.]ts$';
 const inGround = `^packages/(${ground.join('|')})/`;
 
@@ -108,14 +133,8 @@ export default {
         pathNot: `^apps/cluster/src/(${clusterFolders.slice(0, position + 1).join('|')})/`,
       },
     })),
-    ...nodeLayers.map((layer, position) => ({
-      name: 'node-imports-downwards',
-      severity: 'error',
-      comment:
-        'A file of packages/node/src imports only from its own place in nodeLayers, and from those before it.',
-      from: { path: inNode([layer]), pathNot: tests },
-      to: { path: '^packages/node/src/', pathNot: inNode(nodeLayers.slice(0, position + 1)) },
-    })),
+    ...importsDownwards('core', coreLayers),
+    ...importsDownwards('node', nodeLayers),
     {
       name: 'node-parts-do-not-know-the-loop',
       severity: 'error',

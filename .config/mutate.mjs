@@ -15,7 +15,7 @@ const resultsFile = path.join(root, output, 'results.json');
 const usage = `Usage: npm run tool -- mutate [--survivors] [--workers N] FILES
 
 Makes one small change at a time in a copy of FILES, and lists the changes that no fast test of their package notices.
-packages/core/src/engine-parts is tested with both engines. A mutant takes a few seconds, and a file has hundreds.
+packages/engine-parts/src is tested with both engines. A mutant takes a few seconds, and a file has hundreds.
 
   FILES        source files or directories below packages/, relative to the repository's root.
                FILE:FROM-TO selects lines, as in packages/raft/src/commitment.ts:15-22
@@ -127,7 +127,7 @@ function runStryker(mutate, concurrency) {
 }
 
 function testDirectoriesOf(source) {
-  const engineParts = 'packages/core/src/engine-parts';
+  const engineParts = 'packages/engine-parts/src';
   if (source.startsWith(engineParts)) return [engineParts, 'packages/paxos', 'packages/raft'];
   return [source.slice(0, source.indexOf('/src/'))];
 }

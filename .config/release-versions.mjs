@@ -13,8 +13,8 @@ const published = workspaces().filter(({ manifest }) => manifest.private !== tru
 const independent = ['balancer', 'core', 'integrity', 'paxos', 'raft', 'transport-ws'].map(
   (name) => `@synod/${name}`,
 );
-/** These are stable too, but users do not need them, so they are not in the API reference. */
-const sharedHelpers = ['@synod/core/engine-parts', '@synod/core/toolkit'];
+/** This entry point is stable too, but users do not need it, so it is not in the API reference. */
+const sharedHelpers = '@synod/core/toolkit';
 /** These share one version, because they use each other's internal entry points. */
 const together = published.map(({ name }) => name).filter((name) => !independent.includes(name));
 /** Before 1.0, a range such as `^0.1.0` excludes the next minor version. */
@@ -80,7 +80,7 @@ export function checkRanges({ name, version, dependencies, peerDependencies }) {
   const { directory, manifest } = published.find((each) => each.name === name);
   const { entryPoints } = readJson(path.join(root, directory, 'typedoc.json'));
   const undocumented = Object.entries(manifest.exports)
-    .filter(([entry]) => !sharedHelpers.includes(path.posix.join(name, entry)))
+    .filter(([entry]) => path.posix.join(name, entry) !== sharedHelpers)
     .flatMap(([, target]) => target['@synod/source'] ?? [])
     .filter((source) => source.includes('internal') || !entryPoints.includes(path.posix.normalize(source)));
   assert.deepEqual(undocumented, [], 'every entry point must be public, and in the API reference');

@@ -5,6 +5,8 @@ export default {
   name: 'Synod',
   entryPointStrategy: 'packages',
   entryPoints: ['../packages/*'],
+  // These packages are not published.
+  exclude: ['../packages/{checked-machine,engine-parts}'],
   packageOptions: {
     skipErrorChecking: true,
     excludeInternal: true,

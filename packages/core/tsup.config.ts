@@ -4,7 +4,6 @@ import { inOneFile } from '../../.config/tsup-plugins.ts';
 export default library({
   entry: {
     index: 'src/index.ts',
-    'engine-parts/index': 'src/engine-parts/index.ts',
     toolkit: 'src/toolkit.ts',
     'memory/index': 'src/memory/index.ts',
     'recording/index': 'src/recording/index.ts',

@@ -3,7 +3,7 @@
  * taken effect. After a definite failure, a client may simply retry. After an unknown outcome, it may retry only if a
  * repetition is harmless, such as a compare-and-set.
  */
-import { describeContent } from './checks/describe-value.js';
+import { describeContent } from './describe-value.js';
 
 /**
  * Whether a failed operation may still have taken effect.

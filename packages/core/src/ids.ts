@@ -3,7 +3,7 @@
  * Numbers are safe integers, because bigint would be slow on hot paths; their range is checked wherever they are read
  * from outside.
  */
-import { describeValue } from './checks/describe-value.js';
+import { describeValue } from './describe-value.js';
 import { InvalidArgumentError } from './errors.js';
 
 /** The consensus protocol of an engine. */

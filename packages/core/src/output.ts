@@ -1,6 +1,6 @@
 /** Writes to the output of the application's process, without ending the process if the output is closed. */
 import { describeAsyncValue } from './checks/callback-guard.js';
-import { describeStack, describeThrown } from './checks/describe-value.js';
+import { describeStack, describeThrown } from './describe-value.js';
 
 type Output = 'stdout' | 'stderr';
 

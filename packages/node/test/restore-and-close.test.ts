@@ -1,4 +1,4 @@
-import { CheckedStateMachine } from '@synod/core/toolkit';
+import { CheckedStateMachine } from '@synod/checked-machine';
 import { expect, it } from 'vitest';
 import { bytesOf, meta, storeWith } from './snapshot-line.js';
 

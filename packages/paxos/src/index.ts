@@ -6,7 +6,7 @@
  * @packageDocumentation
  */
 
-export type { Founders, LeaseBound, StartOptions } from '@synod/core/engine-parts';
+export type { Founders, LeaseBound, StartOptions } from '@synod/core/toolkit';
 export { formatBallot, ordinalOf } from './ballot.js';
 export { multiPaxosMessageCodec } from './multi-paxos/codec.js';
 export {

@@ -1,6 +1,6 @@
 /** Adapter for scenarios of Multi-Paxos: parses options and describes messages. */
 import type { Term } from '@synod/core';
-import type { LeaseBound } from '@synod/core/engine-parts';
+import type { LeaseBound } from '@synod/core/toolkit';
 import { formatEntries, formatPosition, type ScenarioEngine } from '@synod/testing/scenarios';
 import {
   createMultiPaxosEngine,

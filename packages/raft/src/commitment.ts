@@ -6,7 +6,7 @@
  * `state.replaced` holds these "replaced" proposals while this node waits for their outcome.
  */
 import { type Entry, InvariantViolation, type LogIndex } from '@synod/core';
-import { isApplying, refuseSuperseded, resolveReplaced } from '@synod/core/engine-parts';
+import { isApplying, refuseSuperseded, resolveReplaced } from '@synod/engine-parts';
 import { entryBytes } from './log.js';
 import { type RaftState, report, stopCampaigningIfRemoved } from './state.js';
 

@@ -11,7 +11,7 @@
  * @packageDocumentation
  */
 
-export type { Founders, LeaseBound, StartOptions } from '@synod/core/engine-parts';
+export type { Founders, LeaseBound, StartOptions } from '@synod/core/toolkit';
 export { raftMessageCodec } from './codec.js';
 export { decodeHardState, encodeHardState, type HardState } from './hard-state.js';
 export type {

@@ -15,7 +15,7 @@ import {
   type SaveReceipt,
   type Term,
 } from '@synod/core';
-import type { FieldVisitor } from '@synod/core/engine-parts';
+import type { FieldVisitor } from '@synod/core/toolkit';
 import { entryBytes as entryBytesOf, invariant } from '@synod/core/toolkit';
 import { appendEntriesMax } from './messages.js';
 import { NumberPairs } from './number-pairs.js';

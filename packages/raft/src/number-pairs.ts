@@ -2,7 +2,7 @@
  * A queue of number pairs, for pending saves and appends. These queues are emptied very often. A normal array would
  * release its memory whenever `shift` empties it, and then allocate it again.
  */
-import type { FieldVisitor } from '@synod/core/engine-parts';
+import type { FieldVisitor } from '@synod/core/toolkit';
 
 /** Initial capacity in pairs. */
 const initialCapacity = 4;

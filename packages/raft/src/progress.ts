@@ -5,7 +5,7 @@
  */
 
 import type { LogIndex, NodeId } from '@synod/core';
-import type { FieldVisitor } from '@synod/core/engine-parts';
+import type { FieldVisitor } from '@synod/core/toolkit';
 import { invariant } from '@synod/core/toolkit';
 import { NumberPairs } from './number-pairs.js';
 

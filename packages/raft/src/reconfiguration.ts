@@ -14,7 +14,7 @@ import {
   reasonNotLeader,
   reasonTooLarge,
   refuseProposal,
-} from '@synod/core/engine-parts';
+} from '@synod/engine-parts';
 import { entryBytes } from './log.js';
 import { applyLatestMembership, type RaftState, report } from './state.js';
 import { stepDownAndTransfer } from './transfer.js';

@@ -14,6 +14,7 @@ import {
   type Role,
   type Term,
 } from '@synod/core';
+import { invariant } from '@synod/core/toolkit';
 import {
   type EngineState,
   endTransfer,
@@ -22,13 +23,13 @@ import {
   refuseRead,
   resetElectionClock,
   resolveStart,
-} from '@synod/core/engine-parts';
-import { invariant } from '@synod/core/toolkit';
+} from '@synod/engine-parts';
 import { blankHardState, decodeHardState, writeHardState } from './hard-state.js';
 import { RaftLog } from './log.js';
 import type { RaftMessage } from './messages.js';
-import { ownOptionNames, type RaftOptions, type RaftSettings, resolveOptions } from './options.js';
+import type { RaftOptions } from './options.js';
 import { Followers, Progress } from './progress.js';
+import { ownOptionNames, type RaftSettings, resolveOptions } from './settings.js';
 
 /** The complete state of a Raft node. */
 export interface RaftState extends EngineState<RaftMessage> {

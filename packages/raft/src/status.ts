@@ -1,7 +1,7 @@
 /** Status of the engine for operators. */
 
 import { type EngineStatus, majority } from '@synod/core';
-import { explainMissingInput, explainPassive, sharedStatus, waitingReads } from '@synod/core/engine-parts';
+import { explainMissingInput, explainPassive, sharedStatus, waitingReads } from '@synod/engine-parts';
 import type { RaftState } from './state.js';
 
 /** Returns the state as an {@link EngineStatus}. */

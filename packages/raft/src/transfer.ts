@@ -4,7 +4,7 @@
  * are marked as a transfer, so that voters consider them even though they have recently heard from the leader.
  */
 import type { NodeId } from '@synod/core';
-import { mostAdvancedVoter, startTransfer, tickTransferWith } from '@synod/core/engine-parts';
+import { mostAdvancedVoter, startTransfer, tickTransferWith } from '@synod/engine-parts';
 import { startElection } from './election.js';
 import type { TimeoutNow } from './messages.js';
 import { becomeFollower, ignore, type RaftState, report } from './state.js';

@@ -1,5 +1,5 @@
 /** Adapter for scenarios of Raft: parses options and describes messages. */
-import type { LeaseBound } from '@synod/core/engine-parts';
+import type { LeaseBound } from '@synod/core/toolkit';
 import { formatEntries, formatPosition, type ScenarioEngine } from '@synod/testing/scenarios';
 import {
   createRaftEngine,

@@ -25,7 +25,7 @@ const etcdInteractions: Suite = {
     [
       'confchange_disable_validation',
       'membership-one-at-a-time',
-      'core/src/engine-parts/memberships.test.ts: a configuration takes effect at the index of its log entry',
+      'engine-parts/src/memberships.test.ts: a configuration takes effect at the index of its log entry',
     ],
     ['confchange_v1_add_single', 'membership-add-one'],
     ['confchange_v1_remove_leader', 'membership-remove-leader'],
@@ -165,7 +165,7 @@ const etcdSmallSuites: Suite = {
     ],
     [
       'confchange/zero',
-      'core/src/engine/membership.test.ts: validation rejects an empty or malformed member list',
+      'core/src/log/membership.test.ts: validation rejects an empty or malformed member list',
     ],
     [
       'confchange/quick_test',

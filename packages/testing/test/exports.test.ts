@@ -8,7 +8,7 @@ type Callable = (...values: unknown[]) => unknown;
 
 const packages = fileURLToPath(new URL('../..', import.meta.url));
 /** Entry points for the packages of this repository, not for applications. */
-const internalEntries = /^\.\/(internal|toolkit|engine-parts|package\.json)(\/|$)/;
+const internalEntries = /^\.\/(internal|toolkit|package\.json)(\/|$)/;
 /** Functions whose options belong to another library. */
 const foreignOptions = ['inSpan'];
 /** Functions that work without arguments, and would start something. */
@@ -18,7 +18,8 @@ const exported = new Map<Callable, string>();
 for (const folder of readdirSync(packages)) {
   const manifest = `${packages}${folder}/package.json`;
   if (!existsSync(manifest)) continue;
-  const { name, exports } = JSON.parse(readFileSync(manifest, 'utf8'));
+  const { name, exports, private: isPrivate } = JSON.parse(readFileSync(manifest, 'utf8'));
+  if (isPrivate) continue;
   for (const entry of Object.keys(exports).filter((each) => !internalEntries.test(each))) {
     const module: Record<string, Callable> = await import(
       `${packages}${folder}/${exports[entry]['@synod/source']}`

@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { timerDelayMs, timerDelayMsMax } from '../contracts/clock.js';
+import { describeContent, describeThrown, describeValue } from '../describe-value.js';
 import { ByteReader, ByteWriter, compareBytes, decodeUtf8, encodeUtf8 } from '../encoding/bytes.js';
 import { InvalidArgumentError } from '../errors.js';
 import { parseNodeId } from '../ids.js';
@@ -19,7 +19,7 @@ import {
   parseTimeout,
 } from './arguments.js';
 import { CallbackGuard } from './callback-guard.js';
-import { describeContent, describeThrown, describeValue } from './describe-value.js';
+import { timerDelayMs, timerDelayMsMax } from './timer-delay.js';
 
 /** A revoked proxy: every access to it throws. */
 const { proxy: revoked, revoke } = Proxy.revocable({}, {});

@@ -1,8 +1,8 @@
 /** Argument checks for callers that do not use TypeScript. Error messages contain the invalid value. */
 
-import { timerDelayMsMax } from '../contracts/clock.js';
+import { describeValue } from '../describe-value.js';
 import { InvalidArgumentError } from '../errors.js';
-import { describeValue } from './describe-value.js';
+import { timerDelayMsMax } from './timer-delay.js';
 
 /**
  * Returns whether a value is a `Uint8Array`, even one from another realm (a worker, a `vm` context, jsdom).

@@ -3,7 +3,7 @@
  * is reported instead of being rethrown. Without this, an exception in a callback could interrupt the package's own
  * code halfway through a change, or end the process.
  */
-import { describeThrown } from './describe-value.js';
+import { describeThrown } from '../describe-value.js';
 
 /** Describes a user callback that failed. */
 export interface CallbackFailure {

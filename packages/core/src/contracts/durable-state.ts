@@ -2,8 +2,8 @@
 
 import { parseObject } from '../checks/arguments.js';
 import type { Bytes } from '../encoding/bytes.js';
-import type { Entry } from '../engine/entry.js';
 import { type LogIndex, type LogPosition, logStart } from '../ids.js';
+import type { Entry } from '../log/entry.js';
 import type { DurableWrite, LogIdentity, RecoveredState, SnapshotMeta } from './durable.js';
 
 /**

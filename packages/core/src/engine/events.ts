@@ -3,7 +3,7 @@
  * are plain data without a timestamp; the runtime adds the time when it takes them.
  */
 import type { LogIndex, LogPosition, NodeId, Term } from '../ids.js';
-import type { Membership } from './membership.js';
+import type { Membership } from '../log/membership.js';
 
 /**
  * Role of a node. Raft: `follower`, `pre-candidate`, `candidate`, `leader`. Paxos: `follower` (an acceptor that follows

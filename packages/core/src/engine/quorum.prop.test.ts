@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../ids.js';
-import { createMembership, type Membership } from './membership.js';
+import { createMembership, type Membership } from '../log/membership.js';
 import { MajorityQuorum, majority } from './quorum.js';
 
 const ids = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];

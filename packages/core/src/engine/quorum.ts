@@ -4,7 +4,7 @@
  * §6).
  */
 import type { LogIndex, NodeId } from '../ids.js';
-import { type Membership, votersOf } from './membership.js';
+import { type Membership, votersOf } from '../log/membership.js';
 
 /** Result of a vote so far. */
 export type VoteResult = 'won' | 'lost' | 'pending';

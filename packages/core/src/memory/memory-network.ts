@@ -5,9 +5,9 @@
  */
 import { parseFunction, parseInteger, parseKnown } from '../checks/arguments.js';
 import { CallbackGuard } from '../checks/callback-guard.js';
-import { checkPayload, guardHandler } from '../checks/transport-checks.js';
 import type { Defer } from '../contracts/clock.js';
 import type { DisconnectCode, Lane, Transport, TransportHandler } from '../contracts/transport.js';
+import { checkPayload, guardHandler } from '../contracts/transport-checks.js';
 import { InvalidArgumentError } from '../errors.js';
 import { type Incarnation, type NodeId, parseNodeId } from '../ids.js';
 import { guarded } from '../output.js';

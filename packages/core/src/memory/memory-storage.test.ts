@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { DurableWrite, RecoveredState, SnapshotMeta } from '../contracts/durable.js';
-import type { Entry } from '../engine/entry.js';
-import { createMembership } from '../engine/membership.js';
 import { InvalidArgumentError } from '../errors.js';
+import type { Entry } from '../log/entry.js';
+import { createMembership } from '../log/membership.js';
 import { MemoryNodeStorage } from './memory-storage.js';
 
 const incarnation = '0123456789abcdef0123456789abcdef';

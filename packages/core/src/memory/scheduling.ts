@@ -2,7 +2,8 @@
  * Scheduling without a platform API: a clock for tests that advances only on request, a queue of timers, and deferred
  * work.
  */
-import { type Clock, type Defer, timerDelayMs } from '../contracts/clock.js';
+import { timerDelayMs } from '../checks/timer-delay.js';
+import type { Clock, Defer } from '../contracts/clock.js';
 import { InvalidArgumentError } from '../errors.js';
 
 /**

@@ -6,9 +6,9 @@
  * A recording holds the steps of a consensus engine (its inputs and the calls of `takeEffects`) for a later replay.
  */
 import { ByteReader, type ByteWriter } from '../encoding/bytes.js';
-import { readNodeId } from '../engine/membership.js';
 import { DecodeError } from '../errors.js';
 import type { EngineKind, NodeId } from '../ids.js';
+import { readNodeId } from '../log/membership.js';
 
 /** Origin and position of a block. */
 export interface BlockHeader {

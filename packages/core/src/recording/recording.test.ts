@@ -3,8 +3,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { type ByteReader, type ByteWriter, decodeUtf8, encodeUtf8 } from '../encoding/bytes.js';
 import { FingerprintBuilder } from '../encoding/fingerprint.js';
 import type { ConsensusEngine, Effects, EngineMessage, MessageCodec } from '../engine/engine.js';
-import { createMembership } from '../engine/membership.js';
 import { DecodeError, InvalidArgumentError } from '../errors.js';
+import { createMembership } from '../log/membership.js';
 import {
   EngineRecorder,
   type EngineStep,

@@ -10,7 +10,7 @@ import type {
   LogIndex,
   MessageCodec,
 } from '@synod/core';
-import type { SharedLimits } from '@synod/core/engine-parts';
+import type { SharedLimits } from '@synod/core/toolkit';
 import { parseChoice } from '@synod/core/toolkit';
 import type { MultiPaxosMessage } from '@synod/paxos';
 import type { RaftMessage } from '@synod/raft';

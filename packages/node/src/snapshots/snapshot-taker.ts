@@ -12,7 +12,7 @@ import {
   type SnapshotMeta,
   type SnapshotWriter,
 } from '@synod/core';
-import type { CheckedStateMachine } from '@synod/core/toolkit';
+import type { CheckedMachine } from '../contracts/checked-machine.js';
 import { OverloadedError } from '../contracts/errors.js';
 import type { EventStream } from '../contracts/events.js';
 import type { AppliedState } from '../shared-parts/applied-state.js';
@@ -86,7 +86,7 @@ export interface SnapshotInterval {
 /** Takes the snapshots of one node, and restores its state machine from snapshots. */
 export class SnapshotTaker {
   readonly #deps: Dependencies;
-  readonly #machine: CheckedStateMachine<unknown>;
+  readonly #machine: CheckedMachine<unknown>;
   readonly #interval: SnapshotInterval;
   #inProgress: Promise<void> | undefined;
   /** `applied.total` as of the stored snapshot (`#storedAt`), and as of the snapshot in progress (`#begunAt`). */
@@ -106,7 +106,7 @@ export class SnapshotTaker {
   /** Reason why the latest snapshot failed; `undefined` if it did not. */
   failure: string | undefined;
 
-  constructor(deps: Dependencies, machine: CheckedStateMachine<unknown>, interval: SnapshotInterval) {
+  constructor(deps: Dependencies, machine: CheckedMachine<unknown>, interval: SnapshotInterval) {
     this.#deps = deps;
     this.#machine = machine;
     this.#interval = interval;

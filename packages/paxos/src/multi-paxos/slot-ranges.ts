@@ -4,7 +4,7 @@
  */
 
 import type { LogIndex } from '@synod/core';
-import type { FieldVisitor } from '@synod/core/engine-parts';
+import type { FieldVisitor } from '@synod/core/toolkit';
 
 /** A range of slots, including both ends. */
 export interface SlotRange {

@@ -16,7 +16,7 @@ import {
   type SaveReceipt,
   type Term,
 } from '@synod/core';
-import type { FieldVisitor } from '@synod/core/engine-parts';
+import type { FieldVisitor } from '@synod/core/toolkit';
 import { entryBytes as entryBytesOf, invariant } from '@synod/core/toolkit';
 import type { VotesAgain } from './hard-state.js';
 import { itemsMax } from './messages.js';

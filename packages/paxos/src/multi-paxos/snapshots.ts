@@ -3,7 +3,7 @@
  * them.
  */
 import type { NodeId, SnapshotMeta } from '@synod/core';
-import { compactLog, refuseReplacedThrough, reportProgress } from '@synod/core/engine-parts';
+import { compactLog, refuseReplacedThrough, reportProgress } from '@synod/engine-parts';
 import { rememberReplaced } from './decisions.js';
 import { applySnapshotMembership } from './membership.js';
 import type { InstallSnapshot } from './messages.js';

@@ -4,7 +4,7 @@
  * as a transfer, so that acceptors consider them even though they have recently heard from the leader.
  */
 import type { NodeId } from '@synod/core';
-import { mostAdvancedVoter, startTransfer, tickTransferWith } from '@synod/core/engine-parts';
+import { mostAdvancedVoter, startTransfer, tickTransferWith } from '@synod/engine-parts';
 import { sendNominate } from './leadership.js';
 import { becomeFollower, report } from './roles.js';
 import type { PaxosState } from './state.js';

@@ -4,6 +4,7 @@
  * and decision.
  */
 import { ByteReader, type Bytes, ByteWriter, DecodeError, type MessageCodec, type Term } from '@synod/core';
+import { parseObject } from '@synod/core/toolkit';
 import {
   checkReader,
   checkWriter,
@@ -11,8 +12,7 @@ import {
   type FieldFormat,
   field,
   wire,
-} from '@synod/core/engine-parts';
-import { parseObject } from '@synod/core/toolkit';
+} from '@synod/engine-parts';
 import { isBallot } from '../ballot.js';
 import { readSavedRule, type SavedRule, writeSavedRule } from '../saved-rule.js';
 import type { SingleDecreeMessage, SingleDecreeVote } from './messages.js';

@@ -11,7 +11,7 @@ import {
   type Refusal,
   type RefusalCode,
 } from '@synod/core';
-import type { LeaseBound } from '@synod/core/engine-parts';
+import type { LeaseBound } from '@synod/core/toolkit';
 import { assert } from '../stepped/contract-check.js';
 import { SteppedCluster, type SteppedClusterOptions } from '../stepped/stepped-cluster.js';
 

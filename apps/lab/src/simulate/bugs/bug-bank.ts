@@ -24,7 +24,7 @@ const applyHead = 'apply(_index: number, command: Uint8Array): RegisterAnswer {'
 /** Planted bugs in snapshots: what they cover, what they may replace, and how they are sent. */
 const snapshotBugs: readonly PlantedBug[] = [
   inRaft('discard-beyond-snapshot', 'discards entries that no snapshot covers (Raft §7)', {
-    file: 'core/engine-parts/engine-state.ts',
+    file: 'engine-parts/engine-state.ts',
     from: 'retainedAfter(log, meta.index, ',
     to: 'retainedAfter(log, state.emittedIndex, ',
   }),
@@ -198,7 +198,7 @@ export const bugBank: readonly PlantedBug[] = [
       to: 'takeSave(state)',
     },
     {
-      file: 'core/engine-parts/outbox.ts',
+      file: 'engine-parts/outbox.ts',
       from: 'if (sequence > this.durableSave + 1) {',
       to: 'if (sequence < 0) {',
     },
@@ -268,7 +268,7 @@ export const bugBank: readonly PlantedBug[] = [
     'wrong-result',
     'answers a superseded proposal with the result of the entry that replaced it (RedisRaft)',
     {
-      file: 'core/engine-parts/requests.ts',
+      file: 'engine-parts/requests.ts',
       from: 'if (replaced.term === entry.term) return',
       to: 'if (replaced.term >= 0) return',
     },

@@ -75,7 +75,7 @@ export const memberBugs: readonly PlantedBug[] = [
     to: 'if (state.membership.outgoingVoters.length > 0) {\n    if (state.changeProposal === undefined) return;\n    if (state.log',
   }),
   inRaft('ordinal-reused', 'gives a new member the ordinal of another one', {
-    file: 'core/engine-parts/memberships.ts',
+    file: 'engine-parts/memberships.ts',
     from: 'if (known === undefined || (known.id === id && known.ordinal === ordinal)) continue;',
     to: 'continue;',
   }),
@@ -114,7 +114,7 @@ export const memberBugs: readonly PlantedBug[] = [
     'snapshot-of-latest-members',
     'stores the latest members in a snapshot instead of the members at the snapshot index (openraft #1808)',
     {
-      file: 'core/engine-parts/engine-status.ts',
+      file: 'engine-parts/engine-status.ts',
       from: 'state.memberships.at(state.appliedIndex) ?? state.membership',
       to: 'state.membership',
     },
@@ -153,7 +153,7 @@ export const leaseBugs: readonly PlantedBug[] = [
     },
   ),
   inRaft('lease-without-quorum', 'renews a lease when it sends heartbeats, even without responses', {
-    file: 'core/engine-parts/lease.ts',
+    file: 'engine-parts/lease.ts',
     from: 'if (last?.tick !== tick) this.#sent.push({ round, tick });',
     to: 'if (last?.tick !== tick) this.#sent.push({ round, tick });\n    this.since = tick;',
   }),
@@ -161,13 +161,13 @@ export const leaseBugs: readonly PlantedBug[] = [
     'lease-without-bound',
     'has a lease for the whole election timeout, without a margin for clock drift',
     {
-      file: 'core/engine-parts/lease.ts',
+      file: 'engine-parts/lease.ts',
       from: ' - settings.lease.driftTicks',
       to: '',
     },
   ),
   inRaft('lease-ignores-pause', 'does not count the time in which its process was paused (etcd #20418)', {
-    file: 'core/engine-parts/engine-state.ts',
+    file: 'engine-parts/engine-state.ts',
     from: 'state.ticks += 1 + missed;',
     to: 'state.ticks += 1;',
   }),
@@ -181,7 +181,7 @@ export const leaseBugs: readonly PlantedBug[] = [
     },
   ),
   inRaft('lease-forgotten-by-voter', 'votes directly after a restart, although its leader may hold a lease', {
-    file: 'core/engine-parts/engine-state.ts',
+    file: 'engine-parts/engine-state.ts',
     from: 'ticksSinceLeader: lastStart === 0 ? settings.electionTicks : 0',
     to: 'ticksSinceLeader: settings.electionTicks',
   }),
@@ -203,7 +203,7 @@ export const leaseBugs: readonly PlantedBug[] = [
     'transfer-never-ends',
     'refuses commands forever when the target of a leadership transfer is down (dissertation §3.10)',
     {
-      file: 'core/engine-parts/transfer.ts',
+      file: 'engine-parts/transfer.ts',
       from: 'if (transfer.ticks < electionTicks) {',
       to: 'if (transfer.ticks > 0) {',
     },
@@ -245,7 +245,7 @@ export const flowBugs: readonly PlantedBug[] = [
     'limit-below-command',
     'never accepts a command that by itself exceeds the limit of uncommitted bytes',
     {
-      file: 'core/engine-parts/requests.ts',
+      file: 'engine-parts/requests.ts',
       from: 'uncommittedBytes === 0 || ',
       to: '',
     },

@@ -2,14 +2,12 @@
  * Building blocks for consensus engines of any protocol: the state and the options that all engines have, a buffer for
  * effects, read barriers, leader leases, leadership transfer, and the memberships of a log.
  *
- * This entry point is meant for Synod's own packages, so it is not in the API reference. It still follows semantic
- * versioning, because those packages are versioned independently of this one.
+ * This package is not published. `@synod/raft` and `@synod/paxos` bundle it, so that the version of an engine covers
+ * all of its logic. Types that their public declarations need are in `@synod/core`.
  *
  * @packageDocumentation
  */
 
-export type { FieldVisitor, ValueClasses } from '../encoding/plain-values.js';
-export type { EngineSizes } from '../engine/engine-limits.js';
 export * from './checkpoint.js';
 export * from './election-clock.js';
 export * from './engine-state.js';
@@ -30,9 +28,7 @@ export {
 } from './memberships.js';
 export * from './message-format.js';
 export {
-  type LeaseBound,
   resolveSharedLimits,
-  type SharedLimits,
   type SharedSettings,
   withTiming,
 } from './options.js';

@@ -3,20 +3,21 @@
  * appended (§6), and removes it if the entry is truncated. Multi-Paxos adds a membership when its slot is decided.
  * The checks for a requested membership change are the same for both protocols.
  */
-import { ByteReader, type Bytes, ByteWriter } from '../encoding/bytes.js';
-import type { FieldVisitor } from '../encoding/plain-values.js';
-import type { Refusal } from '../engine/engine.js';
-import type { Entry } from '../engine/entry.js';
 import {
+  ByteReader,
+  type Bytes,
+  ByteWriter,
   checkMembership,
-  keepsAssignments,
+  type Entry,
+  isSynodError,
+  type LogIndex,
   type Membership,
+  type NodeId,
+  type Refusal,
   readMembership,
-  sameMembership,
   writeMembership,
-} from '../engine/membership.js';
-import { invariant, isSynodError } from '../errors.js';
-import type { LogIndex, NodeId } from '../ids.js';
+} from '@synod/core';
+import { type FieldVisitor, invariant, keepsAssignments, sameMembership } from '@synod/core/toolkit';
 
 /** A membership and the index from which it is in effect. */
 export interface EffectiveMembership {

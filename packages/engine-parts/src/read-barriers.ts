@@ -6,10 +6,8 @@
  * also carries the follower's restart counter (`startNumber`).
  */
 
-import type { FieldVisitor } from '../encoding/plain-values.js';
-import type { ReadContext } from '../engine/engine.js';
-import { invariant } from '../errors.js';
-import type { LogIndex, NodeId } from '../ids.js';
+import type { LogIndex, NodeId, ReadContext } from '@synod/core';
+import { type FieldVisitor, invariant } from '@synod/core/toolkit';
 
 /** A follower that requested a barrier for the reads of its callers. */
 export interface FollowerReader {

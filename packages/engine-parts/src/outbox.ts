@@ -4,11 +4,17 @@
  * waits until the state machine has caught up. So if the host loses a save or forgets an input, the node stalls, but
  * safety is preserved.
  */
-import type { DurableWrite } from '../contracts/durable.js';
-import type { Effects, EngineMessage, ReadReady, Refusal, SnapshotWork } from '../engine/engine.js';
-import type { Entry } from '../engine/entry.js';
-import type { EngineEvent } from '../engine/events.js';
-import type { LogIndex } from '../ids.js';
+import type {
+  DurableWrite,
+  Effects,
+  EngineEvent,
+  EngineMessage,
+  Entry,
+  LogIndex,
+  ReadReady,
+  Refusal,
+  SnapshotWork,
+} from '@synod/core';
 
 /** Messages that wait for one save and all earlier ones. */
 export interface HeldMessages<Message> {

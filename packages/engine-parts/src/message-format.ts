@@ -1,12 +1,17 @@
 /** Derives the check, the encoder and the decoder of an engine's messages from one table of their fields. */
-import { parseObject, parseString } from '../checks/arguments.js';
-import { describeThrown, describeValue } from '../checks/describe-value.js';
-import type { SnapshotMeta } from '../contracts/durable.js';
-import type { ByteReader, ByteWriter } from '../encoding/bytes.js';
-import type { EngineMessage } from '../engine/engine.js';
-import { readMembership, writeMembership } from '../engine/membership.js';
-import { DecodeError, InvalidArgumentError } from '../errors.js';
-import type { NodeId } from '../ids.js';
+
+import {
+  type ByteReader,
+  type ByteWriter,
+  DecodeError,
+  type EngineMessage,
+  InvalidArgumentError,
+  type NodeId,
+  readMembership,
+  type SnapshotMeta,
+  writeMembership,
+} from '@synod/core';
+import { describeThrown, describeValue, parseObject, parseString } from '@synod/core/toolkit';
 import { checkFields, field } from './inputs.js';
 
 /** The format of one message field. If `write` and `read` are absent, the engine's codec encodes the field itself. */

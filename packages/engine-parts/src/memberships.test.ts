@@ -1,7 +1,6 @@
+import { type Assignments, createMembership, DecodeError, type Entry, type Membership } from '@synod/core';
+import { sameMembership } from '@synod/core/toolkit';
 import { describe, expect, it } from 'vitest';
-import type { Entry } from '../engine/entry.js';
-import { type Assignments, createMembership, type Membership, sameMembership } from '../engine/membership.js';
-import { DecodeError } from '../errors.js';
 import { decodeMembership, encodeMembership, Memberships, reasonInvalid } from './memberships.js';
 
 const first = createMembership(['n1', 'n2', 'n3']);

@@ -2,14 +2,23 @@
  * The state that the Raft and Paxos engines have in common, and the functions that work on it. An engine does no I/O.
  * The runtime passes it inputs, executes its saves (atomic disk writes), and applies its committed entries.
  */
-import type { SnapshotMeta } from '../contracts/durable.js';
-import type { EngineMessage, EngineStart } from '../engine/engine.js';
-import { type Entry, entryBytes, type ProposalId } from '../engine/entry.js';
-import type { Role } from '../engine/events.js';
-import { checkMembership, type Membership, sameMembership } from '../engine/membership.js';
-import { InvariantViolation, invariant } from '../errors.js';
-import type { LogIndex, LogPosition, NodeId, Term } from '../ids.js';
-import { Random } from '../random.js';
+import {
+  checkMembership,
+  type EngineMessage,
+  type EngineStart,
+  type Entry,
+  InvariantViolation,
+  type LogIndex,
+  type LogPosition,
+  type Membership,
+  type NodeId,
+  type ProposalId,
+  Random,
+  type Role,
+  type SnapshotMeta,
+  type Term,
+} from '@synod/core';
+import { entryBytes, invariant, sameMembership } from '@synod/core/toolkit';
 import type { Lease } from './lease.js';
 import { Memberships } from './memberships.js';
 import type { SharedSettings } from './options.js';

@@ -14,9 +14,8 @@
  * - ticks that the leader missed while it was suspended also use up its lease (the field `missed` of a tick input).
  */
 
-import type { FieldVisitor } from '../encoding/plain-values.js';
-import type { EngineStatus } from '../engine/status.js';
-import type { LeaseBound } from './options.js';
+import type { EngineStatus } from '@synod/core';
+import type { FieldVisitor, LeaseBound } from '@synod/core/toolkit';
 
 /** The part of an engine's state on which leases depend. */
 export interface LeaseHolder {

@@ -1,5 +1,4 @@
-import type { EngineStatus, PeerProgress } from '../engine/status.js';
-import type { NodeId } from '../ids.js';
+import type { EngineStatus, NodeId, PeerProgress } from '@synod/core';
 import { diskStalls, type EngineLog, type EngineState, isApplying } from './engine-state.js';
 import { leaseStatus } from './lease.js';
 

@@ -2,10 +2,8 @@
  * Protocol-independent code for refusing requests that only a leader can handle, and for answering and refusing
  * linearizable reads.
  */
-import type { ReadContext } from '../engine/engine.js';
-import { type Entry, entryBytes, type ProposalId } from '../engine/entry.js';
-import type { Membership } from '../engine/membership.js';
-import type { LogIndex, NodeId } from '../ids.js';
+import type { Entry, LogIndex, Membership, NodeId, ProposalId, ReadContext } from '@synod/core';
+import { entryBytes } from '@synod/core/toolkit';
 import type { EngineState } from './engine-state.js';
 import type { Reason } from './memberships.js';
 import { explainRepair } from './repair.js';

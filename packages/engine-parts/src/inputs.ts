@@ -4,7 +4,22 @@
  * would commit these objects as commands. The tables of checks are derived from the types, so a new field does not
  * compile until it has a check.
  */
+
 import {
+  checkMembership,
+  type EngineInput,
+  type EngineMessage,
+  type Entry,
+  InvalidArgumentError,
+  type LogPosition,
+  type MembershipChange,
+  type ProposedCommand,
+  type SaveReceipt,
+  type SnapshotMeta,
+} from '@synod/core';
+import {
+  describeValue,
+  entryKinds,
   isBytes,
   parseArray,
   parseBytes,
@@ -13,14 +28,7 @@ import {
   parseKnown,
   parseObject,
   parseString,
-} from '../checks/arguments.js';
-import { describeValue } from '../checks/describe-value.js';
-import type { SaveReceipt, SnapshotMeta } from '../contracts/durable.js';
-import type { EngineInput, EngineMessage, MembershipChange, ProposedCommand } from '../engine/engine.js';
-import { type Entry, entryKinds } from '../engine/entry.js';
-import { checkMembership } from '../engine/membership.js';
-import { InvalidArgumentError } from '../errors.js';
-import type { LogPosition } from '../ids.js';
+} from '@synod/core/toolkit';
 
 /** For each type of input, a check of each of its fields. A check throws an `InvalidArgumentError`. */
 type FieldChecks<Union extends { readonly type: string }> = {

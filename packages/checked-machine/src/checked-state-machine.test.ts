@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm';
+import { type Entry, type StateMachine, StateMachineError } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import type { Entry, StateMachine } from '../index.js';
-import { CheckedStateMachine, StateMachineError } from './checked-state-machine.js';
+import { CheckedStateMachine } from './checked-state-machine.js';
 
 const at = { index: 7, term: 2 };
 const entry: Entry = { ...at, kind: 'command', data: Uint8Array.of(1, 2, 3) };

@@ -3,55 +3,19 @@
  * then discard the log entries that it covers. Used by every runtime, in production and in simulation.
  */
 
-import type { StateMachine, StateMachineRestore, Steps } from '../contracts/state-machine.js';
-import { ByteWriter } from '../encoding/bytes.js';
-import { FingerprintBuilder } from '../encoding/fingerprint.js';
-import type { Entry } from '../engine/entry.js';
-import { InvalidArgumentError, SynodError } from '../errors.js';
-import { type LogPosition, logStart } from '../ids.js';
-import { isBytes } from './arguments.js';
-import { describeAsyncValue } from './callback-guard.js';
-import { describeThrown } from './describe-value.js';
-
-/** The methods of a state machine. */
-export type StateMachineMethod = 'apply' | 'snapshot' | 'restore';
-
-/** Options of a {@link StateMachineError}. */
-export interface StateMachineErrorInit {
-  /** The method that broke the contract. */
-  readonly method: StateMachineMethod;
-  /** The entry that was applied, or the last entry that the snapshot covers. */
-  readonly at: LogPosition;
-  /** What was wrong. */
-  readonly problem: string;
-  /** How to fix it. */
-  readonly advice: string;
-  /** The exception, if the method threw. */
-  readonly cause?: unknown;
-}
-
-/**
- * A state machine threw, or returned a value that the contract of {@link StateMachine} does not allow. Code
- * `STATE_MACHINE_FAILED`. The log and the stored snapshot are unchanged.
- */
-export class StateMachineError extends SynodError {
-  /** The method that broke the contract. */
-  readonly method: StateMachineMethod;
-  /** The entry that was applied, or the last entry that the snapshot covers. */
-  readonly at: LogPosition;
-
-  /** @param init - Method, position, problem and advice. */
-  constructor({ method, at, problem, advice, cause }: StateMachineErrorInit) {
-    super({
-      code: 'STATE_MACHINE_FAILED',
-      message: `${problem}. ${advice}`,
-      effect: method === 'apply' ? 'unknown' : 'none',
-      cause,
-    });
-    this.method = method;
-    this.at = at;
-  }
-}
+import {
+  ByteWriter,
+  type Entry,
+  FingerprintBuilder,
+  InvalidArgumentError,
+  type LogPosition,
+  logStart,
+  type StateMachine,
+  StateMachineError,
+  type StateMachineRestore,
+  type Steps,
+} from '@synod/core';
+import { describeAsyncValue, describeThrown, isBytes } from '@synod/core/toolkit';
 
 /** When a snapshot is copied into memory, consecutive small chunks are joined until they reach this size in bytes. */
 const capturedBytes = 64 * 1024;

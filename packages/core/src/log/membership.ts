@@ -1,7 +1,7 @@
 /** The members of a group: voters decide, learners only receive the log. Stored in entries and snapshots. */
 
 import { parseArray, parseFunctions, parseInteger, parseObject } from '../checks/arguments.js';
-import { describeValue } from '../checks/describe-value.js';
+import { describeValue } from '../describe-value.js';
 import { parseText } from '../checks/text.js';
 import type { ByteReader, ByteWriter } from '../encoding/bytes.js';
 import { DecodeError, InvalidArgumentError } from '../errors.js';

@@ -3,19 +3,24 @@
  * inputs can be recorded and replayed. The replay starts from a checkpoint, so recording can begin while the engine is
  * already running.
  */
-import { ByteReader, type Bytes, ByteWriter } from '../encoding/bytes.js';
-import { type Fingerprint, FingerprintBuilder } from '../encoding/fingerprint.js';
+import {
+  ByteReader,
+  type Bytes,
+  ByteWriter,
+  DecodeError,
+  type EngineKind,
+  type Entry,
+  type Fingerprint,
+  FingerprintBuilder,
+  Random,
+} from '@synod/core';
 import {
   type FieldVisitor,
   type ValueClasses,
   ValueReader,
   ValueWriter,
   visitFields,
-} from '../encoding/plain-values.js';
-import type { Entry } from '../engine/entry.js';
-import { DecodeError } from '../errors.js';
-import type { EngineKind } from '../ids.js';
-import { Random } from '../random.js';
+} from '@synod/core/toolkit';
 import { Lease } from './lease.js';
 import { Memberships } from './memberships.js';
 import { Outbox } from './outbox.js';

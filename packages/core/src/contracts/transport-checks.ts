@@ -1,18 +1,12 @@
 /** Checks that transports share. They cover the arguments of `send` and the results of the user's handler. */
 
-import type {
-  HelloRefusal,
-  HelloRefusalCode,
-  Lane,
-  Peers,
-  TransportHandler,
-} from '../contracts/transport.js';
+import { parseBytes, parseFunctions } from '../checks/arguments.js';
+import type { CallbackGuard } from '../checks/callback-guard.js';
+import { describeThrown, describeValue, hideCredentials } from '../describe-value.js';
 import { InvalidArgumentError, SynodError } from '../errors.js';
 import { type NodeId, parseNodeId } from '../ids.js';
 import type { Optional } from '../options.js';
-import { parseBytes, parseFunctions } from './arguments.js';
-import type { CallbackGuard } from './callback-guard.js';
-import { describeThrown, describeValue, hideCredentials } from './describe-value.js';
+import type { HelloRefusal, HelloRefusalCode, Lane, Peers, TransportHandler } from './transport.js';
 
 /** All reasons to refuse a hello, the first message that a peer sends on a connection. */
 export const helloRefusalCodes: readonly HelloRefusalCode[] = [

@@ -1,42 +1,25 @@
 /** Checks and defaults for the options that an engine starts with: node id, founding members and recovered state. */
-import { parseArray, parseInteger, parseKnown } from '../checks/arguments.js';
-import { describeValue } from '../checks/describe-value.js';
-import type { RecoveredState } from '../contracts/durable.js';
-import type { EngineStart } from '../engine/engine.js';
-import { createMembership, type Membership } from '../engine/membership.js';
-import { InvalidArgumentError, invariant } from '../errors.js';
-import { logStart, type NodeId, parseNodeId } from '../ids.js';
-import type { Optional } from '../options.js';
+
+import {
+  createMembership,
+  type EngineStart,
+  InvalidArgumentError,
+  logStart,
+  type Membership,
+  type RecoveredState,
+} from '@synod/core';
+import {
+  describeValue,
+  type Founders,
+  invariant,
+  parseArray,
+  parseInteger,
+  parseKnown,
+  parseNodeId,
+  type StartOptions,
+} from '@synod/core/toolkit';
 import { field } from './inputs.js';
 import { withoutProposal } from './requests.js';
-
-/** The founding members of a group, as a list of ids or as a complete `Membership`. */
-export type Founders =
-  | {
-      /** Ids of the founding voters. Every node must give the same ids, in any order. Required unless `membership` is given. */
-      readonly members: readonly NodeId[];
-      /** Instead of `members`: the founders with their roles, ordinals and addresses. Default: made from `members`. */
-      readonly membership?: undefined;
-    }
-  | {
-      /** The founding members with their roles, ordinals and addresses, the same on every node. */
-      readonly membership: Membership;
-      /** Not allowed together with `membership`. */
-      readonly members?: undefined;
-    };
-
-/** {@link EngineStart} with defaults. */
-export type StartOptions = Pick<EngineStart, 'id'> &
-  Optional<Omit<EngineStart, 'id' | 'membership' | 'recovered' | 'seed'>> &
-  Founders & {
-    /**
-     * State that the storage recovered. Default: that of an empty storage. A node that has run before must pass it, or it
-     * forgets its votes and the group can lose committed commands.
-     */
-    readonly recovered?: RecoveredState | undefined;
-    /** Seed of the engine's random numbers; different on each node. Default: the id. */
-    readonly seed?: number | string | undefined;
-  };
 
 const sharedNames = [
   ...['id', 'members', 'membership', 'recovered', 'seed', 'limits', 'savesInFlightMax'],

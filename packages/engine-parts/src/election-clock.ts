@@ -7,7 +7,7 @@
  * Split votes and lost messages do not raise the factor. It is 1 while a leader is known, so it affects neither the
  * detection of a dead leader nor the leases.
  */
-import type { Term } from '../ids.js';
+import type { Term } from '@synod/core';
 import { diskStalls, type EngineState } from './engine-state.js';
 import { priorityMax } from './options.js';
 

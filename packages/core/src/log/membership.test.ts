@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteReader, ByteWriter } from '../encoding/bytes.js';
+import { MajorityQuorum } from '../engine/quorum.js';
 import { DecodeError, InvalidArgumentError } from '../errors.js';
 import {
   checkMembership,
@@ -14,7 +15,6 @@ import {
   votersOf,
   writeMembership,
 } from './membership.js';
-import { MajorityQuorum } from './quorum.js';
 
 function encode(membership: Membership): Uint8Array {
   const writer = new ByteWriter();

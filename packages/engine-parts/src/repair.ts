@@ -11,8 +11,7 @@
  *    that are committed or that an earlier leader can still commit. Once the node has applied the log up to the
  *    barrier, and has saved its state of that moment, it votes again.
  */
-import type { EngineMessage } from '../engine/engine.js';
-import type { LogIndex } from '../ids.js';
+import type { EngineMessage, LogIndex } from '@synod/core';
 import type { Outbox } from './outbox.js';
 
 /** A repair in progress. */

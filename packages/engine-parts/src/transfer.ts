@@ -1,6 +1,5 @@
 /** The steps of a leadership transfer that do not depend on the protocol (Ongaro's dissertation §3.10). */
-import type { Refusal } from '../engine/engine.js';
-import type { LogIndex, NodeId } from '../ids.js';
+import type { LogIndex, NodeId, Refusal } from '@synod/core';
 import type { EngineState } from './engine-state.js';
 import { leaderHint, reasonNotLeader } from './requests.js';
 

@@ -1,5 +1,5 @@
+import type { EngineMessage } from '@synod/core';
 import { expect, it } from 'vitest';
-import type { EngineMessage } from '../engine/engine.js';
 import { Outbox } from './outbox.js';
 
 const message = { from: 'n1', to: 'n2' };
