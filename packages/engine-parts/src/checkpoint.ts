@@ -16,6 +16,7 @@ import {
 } from '@synod/core';
 import {
   type FieldVisitor,
+  parseBytes,
   type ValueClasses,
   ValueReader,
   ValueWriter,
@@ -66,7 +67,8 @@ export function readCheckpoint<State, Result>(
   checkpoint: Uint8Array,
   restore: (state: State) => Result,
 ): Result {
-  const reader = new ByteReader(checkpoint);
+  // The state keeps views of these bytes.
+  const reader = new ByteReader(new Uint8Array(parseBytes(checkpoint, 'checkpoint')));
   try {
     if (reader.string() !== kind) throw new DecodeError('a different engine wrote them');
     const state = new ValueReader(reader, [...sharedClasses, ...classes]).value();

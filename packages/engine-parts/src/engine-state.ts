@@ -2,11 +2,12 @@
  * The state that the Raft and Paxos engines have in common, and the functions that work on it. An engine does no I/O.
  * The runtime passes it inputs, executes its saves (atomic disk writes), and applies its committed entries.
  */
+
 import {
-  checkMembership,
   type EngineMessage,
   type EngineStart,
   type Entry,
+  type Fingerprint,
   InvariantViolation,
   type LogIndex,
   type LogPosition,
@@ -19,7 +20,8 @@ import {
   type Term,
 } from '@synod/core';
 import { entryBytes, invariant, sameMembership } from '@synod/core/toolkit';
-import type { Lease } from './lease.js';
+import { type ForeignPeers, fingerprintOfFounders, type GroupMark, groupMark } from './group.js';
+import { type Lease, leaseTermsOf } from './lease.js';
 import { Memberships } from './memberships.js';
 import type { SharedSettings } from './options.js';
 import { Outbox } from './outbox.js';
@@ -30,6 +32,12 @@ import type { Repair } from './repair.js';
 export interface EngineState<Message extends EngineMessage = EngineMessage> {
   readonly id: NodeId;
   settings: SharedSettings;
+  readonly sharesBytes: boolean;
+  readonly hostChecksGroup: boolean;
+  /** Fingerprint of the founding members, for the hard state. */
+  readonly foundersFingerprint: Fingerprint;
+  readonly mark: GroupMark;
+  readonly foreignPeers: ForeignPeers;
   readonly random: Random;
   readonly startNumber: number;
   /**
@@ -125,18 +133,28 @@ export interface EngineLog {
  * The caller adds the fields that depend on the recovered log.
  *
  * @param lastStart - The stored start number; 0 at the first start.
+ * @param rule - Fingerprint of the quorum rule; absent for majorities.
  */
 export function initialState<Message extends EngineMessage>(
-  { id, seed, membership: founders, recovered: { snapshot, damage }, savesInFlightMax }: EngineStart,
+  start: EngineStart,
   settings: SharedSettings,
   lastStart: number,
+  rule?: Fingerprint,
 ): Omit<EngineState<Message>, 'settings' | 'membership' | 'peers' | 'commitIndex'> {
+  const { id, seed, membership: founders, savesInFlightMax } = start;
+  const { snapshot, damage } = start.recovered;
   const covered = snapshot?.index ?? 0;
-  const membership = snapshot?.membership ?? checkMembership(founders);
+  const membership = snapshot?.membership ?? founders;
+  const foundersFingerprint = fingerprintOfFounders(founders);
   const outbox = new Outbox<Message>(savesInFlightMax);
   if (snapshot !== undefined) outbox.addSnapshotWork({ type: 'install', meta: snapshot });
   return {
     id,
+    sharesBytes: start.sharesBytes === true,
+    hostChecksGroup: start.hostChecksGroup === true,
+    foundersFingerprint,
+    mark: groupMark(foundersFingerprint, rule, leaseTermsOf(settings)),
+    foreignPeers: new Map(),
     random: new Random(seed),
     startNumber: Math.max(lastStart, damage?.starts ?? 0) + 1,
     startNumberDurable: false,

@@ -1,4 +1,4 @@
-import type { EngineStatus, NodeId, PeerProgress } from '@synod/core';
+import type { EngineStatus, ForeignPeer, NodeId, PeerProgress } from '@synod/core';
 import { diskStalls, type EngineLog, type EngineState, isApplying } from './engine-state.js';
 import { leaseStatus } from './lease.js';
 
@@ -11,6 +11,7 @@ export function sharedStatus(
   const peers: PeerProgress[] = [];
   for (const [id, { matchIndex, nextIndex, state, inFlight, inFlightBytes, silentTicks }] of progress)
     peers.push({ id, matchIndex, nextIndex, state, inFlight, inFlightBytes, silentTicks });
+  const foreignPeers = recentForeignPeers(state);
   return {
     id: state.id,
     role: state.role,
@@ -27,7 +28,22 @@ export function sharedStatus(
     ...(state.transfer === undefined ? {} : { transferTo: state.transfer.to }),
     ...leaseStatus(state),
     peers,
+    ...(foreignPeers.length === 0 ? {} : { foreignPeers }),
   };
+}
+
+/** Returns the nodes of other groups that were heard within ten election timeouts. A node that still runs is among them. */
+function recentForeignPeers({ foreignPeers, ticks, settings }: EngineState): ForeignPeer[] {
+  return [...foreignPeers]
+    .filter(([, { tick }]) => ticks - tick <= 10 * settings.electionTicks)
+    .map(([id, { reason }]) => ({ id, reason }));
+}
+
+/** Returns a suffix for the status `explanation` that names the ignored nodes, or an empty string. */
+export function explainForeignPeers(state: EngineState): string {
+  return recentForeignPeers(state)
+    .map(({ id, reason }) => `; ignores ${id}, because ${reason}`)
+    .join('');
 }
 
 /**

@@ -12,6 +12,8 @@ export * from './checkpoint.js';
 export * from './election-clock.js';
 export * from './engine-state.js';
 export * from './engine-status.js';
+export * from './group.js';
+export * from './hand-over.js';
 export { checkInput, field } from './inputs.js';
 export { isBoundByLease, Lease, type LeaseHolder, leaseTicksLeft } from './lease.js';
 export {
@@ -36,10 +38,10 @@ export * from './outbox.js';
 export * from './read-barriers.js';
 export { endRepairIfComplete, explainRepair, type Repair } from './repair.js';
 export {
+  acceptCommands,
   explainPassive,
   readByLeader,
   reasonNotLeader,
-  reasonToRefuseCommand,
   receiveReadAnswer,
   refuseExcessRead,
   refuseProposal,
@@ -51,5 +53,6 @@ export {
   waitingReads,
   withoutProposal,
 } from './requests.js';
+export * from './saved-fingerprint.js';
 export * from './start.js';
 export * from './transfer.js';

@@ -14,7 +14,7 @@
  * - ticks that the leader missed while it was suspended also use up its lease (the field `missed` of a tick input).
  */
 
-import type { EngineStatus } from '@synod/core';
+import type { EngineStatus, LeaseTerms } from '@synod/core';
 import type { FieldVisitor, LeaseBound } from '@synod/core/toolkit';
 
 /** The part of an engine's state on which leases depend. */
@@ -88,10 +88,11 @@ export function isBoundByLease({ settings, ticksSinceLeader }: LeaseHolder): boo
 
 /** Returns the lease fields of the status; empty when leases are off. */
 export function leaseStatus(state: LeaseHolder): Pick<EngineStatus, 'leaseTerms' | 'leaseTicksLeft'> {
-  const { lease, electionTicks } = state.settings;
-  if (lease === undefined) return {};
-  return {
-    leaseTerms: { electionTicks, driftTicks: lease.driftTicks },
-    leaseTicksLeft: leaseTicksLeft(state),
-  };
+  const leaseTerms = leaseTermsOf(state.settings);
+  return leaseTerms === undefined ? {} : { leaseTerms, leaseTicksLeft: leaseTicksLeft(state) };
+}
+
+/** Returns the settings on which all nodes with leases must agree; `undefined` when leases are off. */
+export function leaseTermsOf({ lease, electionTicks }: LeaseHolder['settings']): LeaseTerms | undefined {
+  return lease && { electionTicks, driftTicks: lease.driftTicks };
 }

@@ -5,13 +5,15 @@ import {
   type ByteWriter,
   DecodeError,
   type EngineMessage,
+  type Entry,
   InvalidArgumentError,
   type NodeId,
   readMembership,
   type SnapshotMeta,
   writeMembership,
 } from '@synod/core';
-import { describeThrown, describeValue, parseObject, parseString } from '@synod/core/toolkit';
+import { copyEntries, describeThrown, describeValue, parseObject, parseString } from '@synod/core/toolkit';
+import { markMessage } from './group.js';
 import { checkFields, field } from './inputs.js';
 
 /** The format of one message field. If `write` and `read` are absent, the engine's codec encodes the field itself. */
@@ -22,12 +24,14 @@ export interface FieldFormat<Value> {
   write?(writer: ByteWriter, value: Value): void;
   /** Decodes the value, or throws a `DecodeError`. */
   read?(reader: ByteReader): Value;
+  /** Returns a value that shares no bytes with the given one. One field of a message may contain bytes. */
+  copy?(value: Value): Value;
 }
 
 /** For each type of message, its fields in the order of their encoding. A new field does not compile until it is listed. */
 export type MessageFields<Message extends { readonly type: string }> = {
   readonly [Each in Message as Each['type']]: {
-    readonly [Name in Exclude<keyof Each, 'type' | 'from' | 'to'>]: FieldFormat<Each[Name]>;
+    readonly [Name in Exclude<keyof Each, 'type' | keyof EngineMessage>]: FieldFormat<Each[Name]>;
   };
 };
 
@@ -39,6 +43,10 @@ export interface MessageFormat<Message> {
   write(message: Message, writer: ByteWriter): void;
   /** Reads the fields that follow a type number, or throws a `DecodeError`. */
   read(number: number, reader: ByteReader, from: NodeId, to: NodeId): Message;
+  /** Returns a message that shares no bytes with the given one. */
+  copy(message: Message): Message;
+  /** Replaces the bytes of a message with copies. For a message that nobody else has yet, this is faster than `copy`. */
+  copyInPlace(message: Message): void;
 }
 
 /** The fields that the messages of every protocol are made of. */
@@ -68,6 +76,8 @@ export const wire = {
       return isKnown ? value : undefined;
     },
   } as Required<FieldFormat<number | undefined>>,
+  /** Entries, which each codec encodes in its own way. */
+  entries: { check: field.entries, copy: copyEntries } as FieldFormat<readonly Entry[]>,
   /** The description of a snapshot. */
   snapshot: {
     check: field.snapshot,
@@ -101,6 +111,7 @@ export function createMessageFormat<Message extends EngineMessage & { readonly t
       Object.entries(formats).map(([name, each]) => ({ name, ...each })),
     ]),
   );
+  const copied = new Map([...lists].map(([type, list]) => [type, list.find(({ copy }) => copy)]));
   const types = new Map(Object.entries<number>(typeNumbers).map(([type, number]) => [number, type]));
   return {
     check(message) {
@@ -127,7 +138,44 @@ export function createMessageFormat<Message extends EngineMessage & { readonly t
       for (const { name, read } of lists.get(type) ?? []) if (read) message[name] = read(reader);
       return message as Message;
     },
+    copy(message) {
+      const withBytes = copied.get(message.type);
+      if (withBytes === undefined) return message;
+      const given = message[withBytes.name as never];
+      const value = withBytes.copy?.(given);
+      return value === given ? message : { ...message, [withBytes.name]: value };
+    },
+    copyInPlace(message) {
+      const withBytes = copied.get(message.type);
+      if (withBytes === undefined) return;
+      const fields = message as object as Record<string, unknown>;
+      fields[withBytes.name] = withBytes.copy?.(fields[withBytes.name]);
+    },
   };
+}
+
+/** Bit in the type number of an encoded message that is set when the mark of the sender's group follows the message. */
+export const withMark = 0x40;
+
+/** Returns {@link withMark} if a message has a mark, otherwise 0. */
+export function markBit({ group }: EngineMessage): number {
+  return group === undefined ? 0 : withMark;
+}
+
+/** Writes the mark of a message, if it has one. */
+export function writeMark({ group, leaseTerms }: EngineMessage, writer: ByteWriter): void {
+  if (group === undefined) return;
+  writer.u32(group);
+  writer.varint(leaseTerms?.electionTicks ?? 0);
+  if (leaseTerms !== undefined) writer.varint(leaseTerms.driftTicks);
+}
+
+/** Reads a mark into the message that was decoded before it. */
+export function readMark(message: EngineMessage, reader: ByteReader): void {
+  const group = reader.u32();
+  const electionTicks = reader.varint();
+  const leaseTerms = electionTicks === 0 ? undefined : { electionTicks, driftTicks: reader.varint() };
+  markMessage(message, { group, leaseTerms });
 }
 
 /**

@@ -2,8 +2,16 @@
  * Protocol-independent code for refusing requests that only a leader can handle, and for answering and refusing
  * linearizable reads.
  */
-import type { Entry, LogIndex, Membership, NodeId, ProposalId, ReadContext } from '@synod/core';
-import { entryBytes } from '@synod/core/toolkit';
+import type {
+  Entry,
+  LogIndex,
+  Membership,
+  NodeId,
+  ProposalId,
+  ProposedCommand,
+  ReadContext,
+} from '@synod/core';
+import { BatchCopier, entryBytes } from '@synod/core/toolkit';
 import type { EngineState } from './engine-state.js';
 import type { Reason } from './memberships.js';
 import { explainRepair } from './repair.js';
@@ -25,8 +33,24 @@ export function reasonNotLeader(state: EngineState): Reason {
   return { code: leaderCode(state), reason: `this node ${standing}: ${hint}` };
 }
 
+/** Refuses the commands that cannot be proposed now. Returns the others, with bytes that the engine may keep. */
+export function acceptCommands(
+  state: EngineState,
+  commands: readonly ProposedCommand[],
+): readonly ProposedCommand[] {
+  const accepted = commands.filter(({ proposal, data }) => {
+    const refusal = reasonToRefuseCommand(state, data.length);
+    if (refusal === undefined) state.uncommittedBytes += entryBytes(data.length);
+    else refuseProposal(state, proposal, refusal);
+    return refusal === undefined;
+  });
+  if (state.sharesBytes) return accepted;
+  const copier = new BatchCopier(accepted);
+  return accepted.map(({ proposal, data }) => ({ proposal, data: copier.copy(data) }));
+}
+
 /** Returns why a command of `length` bytes cannot be proposed now, or `undefined` if it can. */
-export function reasonToRefuseCommand(state: EngineState, length: number): Reason | undefined {
+function reasonToRefuseCommand(state: EngineState, length: number): Reason | undefined {
   const { uncommittedBytes, settings } = state;
   if (state.role !== 'leader') return reasonNotLeader(state);
   if (state.transfer !== undefined)

@@ -1,18 +1,22 @@
 /** Checks and defaults for the options that an engine starts with: node id, founding members and recovered state. */
 
 import {
+  checkMembership,
   createMembership,
   type EngineStart,
   InvalidArgumentError,
   logStart,
   type Membership,
   type RecoveredState,
+  type Term,
 } from '@synod/core';
 import {
+  copyEntries,
   describeValue,
   type Founders,
   invariant,
   parseArray,
+  parseChoice,
   parseInteger,
   parseKnown,
   parseNodeId,
@@ -23,6 +27,7 @@ import { withoutProposal } from './requests.js';
 
 const sharedNames = [
   ...['id', 'members', 'membership', 'recovered', 'seed', 'limits', 'savesInFlightMax'],
+  ...['sharesBytes', 'hostChecksGroup'],
   ...['electionTicks', 'electionSpreadTicks', 'heartbeatTicks', 'saveTicksMax', 'priority', 'lease'],
   ...['entryBytesMax', 'saveBytesMax', 'bytesInFlightMax', 'uncommittedBytesMax', 'pendingReadsMax'],
   ...['retainedEntries', 'retainedBytes', 'promotionLagEntriesMax'],
@@ -36,12 +41,16 @@ const sharedNames = [
  */
 export function resolveStart(options: StartOptions, ownNames: readonly string[]): EngineStart {
   const { id, seed = id, recovered } = parseKnown(options, 'options', [...sharedNames, ...ownNames]);
+  const sharesBytes = parseChoice(options.sharesBytes ?? false, 'sharesBytes', [true, false]);
   return {
     id: parseNodeId(id, 'id'),
     seed,
     savesInFlightMax: parseInteger(options.savesInFlightMax ?? 1, 'savesInFlightMax', 1),
-    membership: resolveFounders(options),
-    recovered: recovered === undefined ? { discarded: logStart, entries: [] } : checkRecovered(recovered),
+    sharesBytes,
+    hostChecksGroup: parseChoice(options.hostChecksGroup ?? false, 'hostChecksGroup', [true, false]),
+    membership: checkMembership(resolveFounders(options)),
+    recovered:
+      recovered === undefined ? { discarded: logStart, entries: [] } : checkRecovered(recovered, sharesBytes),
   };
 }
 
@@ -58,7 +67,7 @@ export function resolveFounders({ members, membership }: Founders): Membership {
   return createMembership([...parseArray(members, 'members')].sort());
 }
 
-function checkRecovered(recovered: RecoveredState): RecoveredState {
+function checkRecovered(recovered: RecoveredState, sharesBytes: boolean): RecoveredState {
   // Reject unknown fields, because a misspelled `hardState` would silently start the engine without its votes.
   const names = ['hardState', 'discarded', 'entries', 'snapshot', 'identity', 'damage'];
   const { discarded, entries, hardState, snapshot } = parseKnown(recovered, 'recovered', names);
@@ -74,5 +83,15 @@ function checkRecovered(recovered: RecoveredState): RecoveredState {
     (snapshot?.index ?? 0) >= discarded.index,
     `a snapshot must cover the discarded entries up to ${discarded.index}: set recovered.snapshot to the metadata of the newest stored snapshot. If that is lost, add the node again with a new id`,
   );
-  return { ...recovered, entries: entries.map(withoutProposal) };
+  return { ...recovered, entries: (sharesBytes ? entries : copyEntries(entries)).map(withoutProposal) };
+}
+
+/**
+ * Whether a node has taken part in its group. Until it has, nothing depends on its founders and its quorum rule, so a
+ * mistake in them can be corrected.
+ *
+ * @param term - The saved term or promised ballot.
+ */
+export function hasTakenPart({ entries, snapshot, damage }: RecoveredState, term: Term): boolean {
+  return term > 0 || entries.length > 0 || snapshot !== undefined || damage !== undefined;
 }

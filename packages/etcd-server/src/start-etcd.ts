@@ -238,7 +238,7 @@ class Node implements EtcdNode {
   readonly name: string;
   readonly #cluster: Cluster;
   readonly #host: StoreHost;
-  #storage = new MemoryNodeStorage(randomBytes(16).toString('hex'));
+  #storage = new MemoryNodeStorage(randomBytes(16).toString('hex'), { sharesBytes: true });
   /** Ensures that calls of `start` and `stop` run one at a time. */
   #lastChange: Promise<void> = Promise.resolve();
 

@@ -40,7 +40,7 @@ export { createMultiPaxosEngine, restoreMultiPaxosEngine } from './multi-paxos/m
 export type { MultiPaxosLimits, MultiPaxosOptions } from './multi-paxos/options.js';
 export type { SlotRange } from './multi-paxos/slot-ranges.js';
 export { DisjointQuorumsError, type QuorumRule, QuorumSystem, weightMax } from './quorum-system.js';
-export type { SavedRule } from './saved-rule.js';
+export type { SavedRule } from './saved-group.js';
 export {
   decodeSingleDecreeRecord,
   type SingleDecreeRecord,

@@ -3,6 +3,7 @@ import {
   ByteWriter,
   createMembership,
   DecodeError,
+  type EngineMessage,
   type Entry,
   isSynodError,
   logStart,
@@ -47,22 +48,36 @@ const optional = fc.option(
   { nil: undefined },
 );
 
+const mark = fc.oneof(
+  fc.constant({}),
+  fc.record({ group: fc.nat(2 ** 30) }),
+  fc.record({
+    group: fc.nat(2 ** 30),
+    leaseTerms: fc.record({ electionTicks: fc.integer({ min: 1, max: 1000 }), driftTicks: fc.nat(1000) }),
+  }),
+);
+
 function body<Type extends MultiPaxosMessage['type']>(
   type: Type,
   fields: {
     [Field in Exclude<
       keyof Extract<MultiPaxosMessage, { type: Type }>,
-      'type' | 'from' | 'to' | 'ballot'
+      'type' | keyof EngineMessage | 'ballot'
     >]: fc.Arbitrary<Extract<MultiPaxosMessage, { type: Type }>[Field]>;
   },
 ): fc.Arbitrary<unknown> {
-  return fc.record({
-    type: fc.constant(type),
-    from: fc.constant('n1'),
-    to: fc.constant('n2'),
-    ballot,
-    ...fields,
-  });
+  return fc
+    .tuple(
+      fc.record({
+        type: fc.constant(type),
+        from: fc.constant('n1'),
+        to: fc.constant('n2'),
+        ballot,
+        ...fields,
+      }),
+      mark,
+    )
+    .map((parts) => Object.assign({}, ...parts));
 }
 
 const message = fc.oneof(

@@ -6,6 +6,7 @@ import { decodeSingleDecreeRecord, type QuorumRule, SingleDecreePaxos } from '..
 import { SingleDecreeCluster } from './single-decree-cluster.js';
 
 const membership = createMembership(['n1', 'n2', 'n3']);
+const group = expect.any(Number);
 const makeNode = () => new SingleDecreePaxos({ id: 'n2', membership, seed: 1 });
 
 describe('single-decree Paxos', () => {
@@ -58,7 +59,7 @@ describe('single-decree Paxos', () => {
     expect(effects?.outcomes).toEqual([]);
     node.step({ type: 'saved', sequence: 2 });
     expect(node.takeEffects()?.send).toEqual(
-      ['n2', 'n3'].map((to) => ({ from: 'n1', to, type: 'prepare', ballot: nextBallot(ballot, 1) })),
+      ['n2', 'n3'].map((to) => ({ from: 'n1', to, group, type: 'prepare', ballot: nextBallot(ballot, 1) })),
     );
   });
 
@@ -174,6 +175,7 @@ describe('single-decree Paxos', () => {
     node.step({ type: 'saved', sequence: 1 });
     expect(node.takeEffects()?.send.map(({ type }) => type)).toEqual(['promise', 'accepted']);
     expect(decodeSingleDecreeRecord(effects?.save?.record ?? new Uint8Array(0))).toEqual({
+      foundersFingerprint: expect.any(String),
       promised: ballot,
       vote: { ballot, value: Uint8Array.of(3) },
       decided: undefined,
@@ -203,7 +205,7 @@ describe('single-decree Paxos', () => {
       message: { from: 'n1', to: 'n2', type: 'prepare', ballot: ballotOf(9, 1) },
     });
     expect(node.takeEffects()?.send).toEqual([
-      { from: 'n2', to: 'n1', type: 'refused', ballot: ballotOf(9, 1), promised },
+      { from: 'n2', to: 'n1', group, type: 'refused', ballot: ballotOf(9, 1), promised },
     ]);
     node.step({ type: 'propose', value: Uint8Array.of(1) });
     expect(node.status().ballot).toBe(nextBallot(promised, 2));

@@ -5,12 +5,14 @@ import {
   type Bytes,
   ByteWriter,
   DecodeError,
+  type Fingerprint,
   isNodeId,
   type LogIndex,
   type NodeId,
   type Term,
 } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
+import { readFingerprint } from '@synod/engine-parts';
 
 /** The durable record that is stored beside the log. */
 export interface HardState {
@@ -22,11 +24,14 @@ export interface HardState {
   readonly commitIndex: LogIndex;
   /** Start number: how many times the engine has been started on this storage. */
   readonly startNumber: number;
+  /** Fingerprint of the founding members. If it is absent, the engine adopts those of its options. */
+  readonly foundersFingerprint?: Fingerprint | undefined;
 }
 
-const formatVersion = 1;
-/** First byte of a hard state of `@synod/paxos`. */
-const paxosFormatVersion = 0x50;
+/** First byte of the record. Version 1 ends before the fingerprint. */
+const formatVersion = 2;
+/** First bytes of the hard states of `@synod/paxos`. */
+const paxosFormatVersions = [0x50, 0x51];
 
 /** The hard state of a node that was never started. */
 export const blankHardState: HardState = { term: 0, votedFor: undefined, commitIndex: 0, startNumber: 0 };
@@ -40,8 +45,8 @@ const writer = new ByteWriter(128);
  * @returns The bytes for `hardState` in a DurableWrite or a RecoveredState.
  */
 export function encodeHardState(state: HardState): Bytes {
-  const { term, votedFor, commitIndex, startNumber } = parseObject(state, 'state');
-  return writeHardState(term, votedFor, commitIndex, startNumber);
+  const { term, votedFor, commitIndex, startNumber, foundersFingerprint } = parseObject(state, 'state');
+  return writeHardState(term, votedFor, commitIndex, startNumber, foundersFingerprint);
 }
 
 /**
@@ -53,6 +58,7 @@ export function writeHardState(
   votedFor: NodeId | undefined,
   commitIndex: LogIndex,
   startNumber: number,
+  foundersFingerprint: Fingerprint | undefined,
 ): Bytes {
   writer.clear();
   writer.u8(formatVersion);
@@ -60,6 +66,7 @@ export function writeHardState(
   writer.string(votedFor ?? '');
   writer.varint(commitIndex);
   writer.varint(startNumber);
+  writer.string(foundersFingerprint ?? '');
   return writer.copy();
 }
 
@@ -67,7 +74,8 @@ export function writeHardState(
  * Decodes the `hardState` of a durable write, for tools and checks that inspect a node's term and vote.
  *
  * @param bytes - The `hardState` of a write or of a recovered state.
- * @returns The term, the vote, the commit index known at the time of the save, and the start number of the engine.
+ * @returns The term, the vote, the commit index known at the time of the save, the start number of the engine, and
+ * the fingerprint of the founding members.
  * @throws DecodeError when the bytes are not a hard state of a known version.
  *
  * @example
@@ -81,13 +89,13 @@ export function writeHardState(
 export function decodeHardState(bytes: Uint8Array): HardState {
   const reader = new ByteReader(bytes);
   const version = reader.u8();
-  if (version === paxosFormatVersion)
+  if (paxosFormatVersions.includes(version))
     throw new DecodeError(
       'the hard state was saved by Multi-Paxos, and Raft cannot read it: start this node with Multi-Paxos',
     );
-  if (version !== formatVersion) {
+  if (version < 1 || version > formatVersion) {
     throw new DecodeError(
-      `raft hard state has format version ${version}: this release reads version ${formatVersion}`,
+      `raft hard state has format version ${version}: this release reads versions 1 to ${formatVersion}`,
     );
   }
   const term = reader.varint();
@@ -96,6 +104,13 @@ export function decodeHardState(bytes: Uint8Array): HardState {
     throw new DecodeError('the vote in the raft hard state is malformed');
   const commitIndex = reader.varint();
   const startNumber = reader.varint();
+  const foundersFingerprint = version === 1 ? undefined : readFingerprint(reader, 'the founding members');
   reader.end();
-  return { term, votedFor: votedFor === '' ? undefined : votedFor, commitIndex, startNumber };
+  return {
+    term,
+    votedFor: votedFor === '' ? undefined : votedFor,
+    commitIndex,
+    startNumber,
+    foundersFingerprint,
+  };
 }

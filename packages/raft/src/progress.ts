@@ -31,6 +31,11 @@ export class Progress {
   heard = true;
   /** Ticks since the last message from the follower. */
   silentTicks = 0;
+  /**
+   * Whether the peer has answered this leader, and so belongs to its group. Until then it gets no snapshot, because its
+   * host would store the snapshot before its engine could ignore the offer.
+   */
+  hasAnswered = false;
   /** Index of the snapshot from which the peer is catching up. The leader keeps the entries after it. */
   catchUpIndex: LogIndex | undefined = undefined;
   /**

@@ -16,9 +16,11 @@ import {
 } from '@synod/core';
 import { invariant } from '@synod/core/toolkit';
 import {
+  demandSavedFounders,
   type EngineState,
   endTransfer,
   type FollowerReader,
+  hasTakenPart,
   initialState,
   refuseRead,
   resetElectionClock,
@@ -65,6 +67,8 @@ export function createState(options: RaftOptions): RaftState {
   const { id, recovered } = start;
   const settings = resolveOptions(options);
   const hardState = recovered.hardState === undefined ? blankHardState : decodeHardState(recovered.hardState);
+  if (hasTakenPart(recovered, hardState.term))
+    demandSavedFounders(id, hardState.foundersFingerprint, start.membership);
   const snapshot = recovered.snapshot;
   const log = new RaftLog(recovered.discarded, recovered.entries);
   if (snapshot !== undefined) {
@@ -121,7 +125,11 @@ export function takeSave(state: RaftState): DurableWrite | undefined {
   if (!state.hardStateChanged && commitIndex <= state.savedCommit) return log.takeUnsaved(undefined, through);
   state.hardStateChanged = false;
   state.savedCommit = commitIndex;
-  return log.takeUnsaved(writeHardState(state.term, state.votedFor, commitIndex, state.startNumber), through);
+  const { term, votedFor, startNumber, foundersFingerprint } = state;
+  return log.takeUnsaved(
+    writeHardState(term, votedFor, commitIndex, startNumber, foundersFingerprint),
+    through,
+  );
 }
 
 /** Whether there are changes that are not part of a save yet. */

@@ -1,7 +1,13 @@
 /** Status of the engine for operators. */
 
 import { type EngineStatus, majority } from '@synod/core';
-import { explainMissingInput, explainPassive, sharedStatus, waitingReads } from '@synod/engine-parts';
+import {
+  explainForeignPeers,
+  explainMissingInput,
+  explainPassive,
+  sharedStatus,
+  waitingReads,
+} from '@synod/engine-parts';
 import type { RaftState } from './state.js';
 
 /** Returns the state as an {@link EngineStatus}. */
@@ -13,7 +19,7 @@ export function statusOf(state: RaftState): EngineStatus {
     isMembershipPending:
       state.memberships.latest.index > state.commitIndex || state.membership.outgoingVoters.length > 0,
     pendingReads: waitingReads(state),
-    explanation: explain(state) + explainMissingInput(state),
+    explanation: explain(state) + explainMissingInput(state) + explainForeignPeers(state),
   };
 }
 

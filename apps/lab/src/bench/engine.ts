@@ -2,9 +2,10 @@
  * Measures the commits per second of an engine alone: three nodes in one thread, without a disk, with every message
  * encoded and decoded as on the wire. Includes only the protocol and its codec.
  */
+import type { ProposedCommand } from '@synod/core';
 import { cpuSeconds, type Row, times } from '../measuring.js';
 import { type BenchOptions, takeTurns } from './harness.js';
-import { InMemoryCluster, measuredEngines } from './in-memory-cluster.js';
+import { asInNode, InMemoryCluster, measuredEngines } from './in-memory-cluster.js';
 
 interface Round {
   readonly perSecond: number;
@@ -16,7 +17,20 @@ interface Round {
 }
 
 const rounds = 10;
-const command = new Uint8Array(64).fill(0x78);
+
+/** The numbers of commands in flight, with the length of each command. */
+const loads = [
+  [1, 64],
+  [64, 64],
+  [64, 1024],
+  [1024, 64],
+] as const;
+
+/** Each engine as a node drives it, and with its defaults, with which it copies all bytes that pass in or out. */
+const candidates = [
+  ...measuredEngines.map((engine) => ({ ...asInNode(engine), name: `${engine.name} in a node` })),
+  ...measuredEngines,
+];
 
 /** Commands between two snapshots, as in the defaults of `@synod/node`. */
 const snapshotCommands = 10_000;
@@ -24,19 +38,22 @@ const snapshotCommands = 10_000;
 /** Measures both engines with several numbers of commands in flight. Each round has a new cluster and a warm-up. */
 export async function measureEngines({ durationMs }: BenchOptions): Promise<Row[]> {
   const rows: Row[] = [];
-  for (const inFlight of [1, 64, 256, 1024]) {
-    const results = await takeTurns(measuredEngines, rounds, (engine) => {
+  for (const [inFlight, bytes] of loads) {
+    const data = new Uint8Array(bytes).fill(0x78);
+    const commands = Array.from({ length: inFlight }, (_, proposal) => ({ proposal, data }));
+    const results = await takeTurns(candidates, rounds, (engine) => {
       const cluster = new InMemoryCluster(engine);
-      run(cluster, inFlight, durationMs / rounds / 4);
-      return run(cluster, inFlight, durationMs / rounds);
+      run(cluster, commands, durationMs / rounds / 4);
+      return run(cluster, commands, durationMs / rounds);
     });
     for (const { candidate, median, ofFirst } of results)
       rows.push({
         engine: candidate.name,
         'in flight': inFlight,
+        'B/command': bytes,
         'commits/s': median((round) => round.perSecond),
         'commits/CPU s': median((round) => round.perProcessorSecond),
-        '/ Raft': times(ofFirst((round) => round.perProcessorSecond)),
+        '/ first': times(ofFirst((round) => round.perProcessorSecond)),
         'message B/commit': median((round) => round.messageBytesPerCommit),
         'messages/commit': median((round) => round.messagesPerCommit),
         'entries/save': median((round) => round.entriesPerSave),
@@ -46,8 +63,8 @@ export async function measureEngines({ durationMs }: BenchOptions): Promise<Row[
 }
 
 /** Keeps commands in flight for some time. At the end, all proposed commands are committed on all nodes. */
-function run(cluster: InMemoryCluster, inFlight: number, durationMs: number): Round {
-  const commands = Array.from({ length: inFlight }, (_, proposal) => ({ proposal, data: command }));
+function run(cluster: InMemoryCluster, commands: readonly ProposedCommand[], durationMs: number): Round {
+  const inFlight = commands.length;
   const { committed, messages, messageBytes, disk } = cluster;
   const { saves, savedEntries } = disk;
   let untilSnapshot = snapshotCommands;

@@ -14,6 +14,16 @@ export const measuredEngines = [
   { name: 'Multi-Paxos', kind: 'paxos', ...(await loadEngine('paxos')) },
 ] as const;
 
+type MeasuredEngine = Pick<EngineChoice<EngineMessage>, 'create' | 'codec'>;
+
+/** Returns an engine with the options that `@synod/node` sets, which owns its buffers and compares its peers itself. */
+export function asInNode({ create, codec }: MeasuredEngine): MeasuredEngine {
+  return {
+    create: (start) => create({ ...start, sharesBytes: true, hostChecksGroup: true }),
+    codec: { ...codec, decode: (reader, from, to) => codec.decode(reader, from, to, true) },
+  };
+}
+
 /** A disk that counts its writes and keeps nothing. */
 class CountingDisk extends DiskModel {
   saves = 0;
@@ -37,7 +47,7 @@ export class InMemoryCluster {
   /** Running total of the commands that each node has applied. `#count` brings it up to date. */
   readonly #counted = new Map<NodeId, number>();
 
-  constructor({ create, codec }: Pick<EngineChoice<EngineMessage>, 'create' | 'codec'>) {
+  constructor({ create, codec }: MeasuredEngine) {
     const disks = { n1: this.disk, n2: this.disk, n3: this.disk };
     this.#cluster = new SteppedCluster({ create, codec, disks, checks: false });
     this.#leader = this.#cluster.node('n1');

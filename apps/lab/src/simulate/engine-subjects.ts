@@ -104,6 +104,13 @@ export function paxosSubject(parts: Parts = {}): SimulationSubject<MultiPaxosMes
   return registerSubject(
     {
       create: (start, settings, clocks) => createPaxos({ ...drawPaxosLimits(settings, clocks), ...start }),
+      // With this rule, the node is a quorum by itself.
+      createWithOtherRule: (start, settings, clocks) =>
+        createPaxos({
+          ...drawPaxosLimits(settings, clocks),
+          ...start,
+          quorums: { type: 'weighted', weights: { [start.id]: 100 }, phase1: 100, phase2: 100 },
+        }),
       codec: multiPaxosMessageCodec,
       claim: paxosClaim,
       readHardState: (bytes) => ({ term: hardStateIn(bytes).promised, votedFor: undefined }),

@@ -1,10 +1,17 @@
 /** Computes the state that results from a sequence of durable writes. Every storage must apply them in this way. */
 
-import { parseObject } from '../checks/arguments.js';
+import { parseChoice, parseKnown, parseObject } from '../checks/arguments.js';
 import type { Bytes } from '../encoding/bytes.js';
 import { type LogIndex, type LogPosition, logStart } from '../ids.js';
+import { copyEntries } from '../log/copy-entries.js';
 import type { Entry } from '../log/entry.js';
 import type { DurableWrite, LogIdentity, RecoveredState, SnapshotMeta } from './durable.js';
+
+/** Options of a {@link DurableState}. */
+export interface DurableStateOptions {
+  /** Keeps and returns the bytes of entries without copying them. Nobody may then change them. Default `false`. */
+  readonly sharesBytes?: boolean | undefined;
+}
 
 /**
  * The durable state of one node, in memory. A storage that appends each write to a file can recover by applying the
@@ -26,28 +33,34 @@ import type { DurableWrite, LogIdentity, RecoveredState, SnapshotMeta } from './
 export class DurableState {
   /** The newest complete snapshot. Set it when one has been stored. */
   snapshot: SnapshotMeta | undefined;
+  readonly #copy: typeof copyEntries;
   #discarded: LogPosition;
   #entries: Entry[];
   #hardState: Bytes | undefined;
   #identity: LogIdentity | undefined;
 
   /** @param from - The state to continue from. Default: that of an empty storage. */
-  constructor(from: RecoveredState = { discarded: logStart, entries: [] }) {
+  constructor(
+    from: RecoveredState = { discarded: logStart, entries: [] },
+    options: DurableStateOptions = {},
+  ) {
+    const { sharesBytes = false } = parseKnown(options, 'options', ['sharesBytes']);
+    this.#copy = parseChoice(sharesBytes, 'sharesBytes', [true, false]) ? (entries) => entries : copyEntries;
     this.snapshot = parseObject(from, 'from').snapshot;
     this.#discarded = from.discarded;
-    this.#entries = [...from.entries];
-    this.#hardState = from.hardState;
+    this.#entries = [...this.#copy(from.entries)];
+    this.#hardState = from.hardState && new Uint8Array(from.hardState);
     this.#identity = from.identity;
   }
 
-  /** Applies a write. Its entries are kept, not copied. */
+  /** Applies a write. */
   apply({ discardThrough, truncateFrom, entries, hardState, identity }: Omit<DurableWrite, 'receipt'>): void {
     if (discardThrough !== undefined && discardThrough.index >= this.#discarded.index) {
       this.#discarded = discardThrough;
       this.#entries = this.#entries.slice(this.#positionOf(discardThrough.index + 1));
     }
     if (truncateFrom !== undefined) this.#entries.length = this.#positionOf(truncateFrom);
-    this.#put(entries);
+    this.#put(this.#copy(entries));
     if (hardState !== undefined) this.#hardState = new Uint8Array(hardState);
     if (identity !== undefined) this.#identity = identity;
   }
@@ -58,7 +71,7 @@ export class DurableState {
       ...(this.#hardState && { hardState: this.#hardState.slice() }),
       discarded: this.#discarded,
       // Drop the field `proposal`. It identifies a caller's pending request, and means nothing to a restarted engine.
-      entries: this.#entries.map(({ index, term, kind, data }) => ({ index, term, kind, data })),
+      entries: this.#copy(this.#entries).map(({ index, term, kind, data }) => ({ index, term, kind, data })),
       ...(this.snapshot && { snapshot: this.snapshot }),
       ...(this.#identity && { identity: this.#identity }),
     };

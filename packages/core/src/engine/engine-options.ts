@@ -8,13 +8,17 @@ import type { EngineStart } from './engine.js';
 /** The founding members of a group, as a list of ids or as a complete `Membership`. */
 export type Founders =
   | {
-      /** Ids of the founding voters. Every node must give the same ids, in any order. Required unless `membership` is given. */
+      /**
+       * Ids of the founding voters, in any order. They identify the group, so the list is the same on every node and
+       * never changes: nodes with other lists ignore each other, and a restart with another list is refused once the node
+       * has voted or stored an entry. Required unless `membership` is given.
+       */
       readonly members: readonly NodeId[];
       /** Instead of `members`: the founders with their roles, ordinals and addresses. Default: made from `members`. */
       readonly membership?: undefined;
     }
   | {
-      /** The founding members with their roles, ordinals and addresses, the same on every node. */
+      /** The founding members with their roles, ordinals and addresses. Only the addresses may differ or change. */
       readonly membership: Membership;
       /** Not allowed together with `membership`. */
       readonly members?: undefined;
@@ -117,8 +121,8 @@ export interface SharedLimits {
   /**
    * Lets a leader answer reads of mode `lease` without asking a quorum. It may do so for nearly an election timeout
    * after sending heartbeats that a quorum acknowledged (Raft dissertation §6.4.1). This relies on clocks: set it only
-   * if they stay within this drift. This option and `electionTicks` must be the same on every node, or reads can be
-   * stale: to change either, stop all nodes first. Off by default; such reads are then confirmed by a quorum.
+   * if they stay within this drift. Nodes that differ in this option or in `electionTicks` ignore
+   * each other: to change either, stop all nodes first. Off by default; such reads are then confirmed by a quorum.
    */
   readonly lease?: LeaseBound | undefined;
 }

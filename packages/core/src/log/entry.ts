@@ -26,7 +26,7 @@ export interface Entry {
   readonly term: Term;
   /** Type of the entry. */
   readonly kind: EntryKind;
-  /** The command or encoded membership; empty for a no-op. Not copied: do not modify. */
+  /** The command or encoded membership; empty for a no-op. */
   readonly data: Bytes;
   /**
    * Id of the proposal that created the entry. It exists only in the proposing node's memory and is never stored or

@@ -1,8 +1,8 @@
 /** The members of a group: voters decide, learners only receive the log. Stored in entries and snapshots. */
 
 import { parseArray, parseFunctions, parseInteger, parseObject } from '../checks/arguments.js';
-import { describeValue } from '../describe-value.js';
 import { parseText } from '../checks/text.js';
+import { describeValue } from '../describe-value.js';
 import type { ByteReader, ByteWriter } from '../encoding/bytes.js';
 import { DecodeError, InvalidArgumentError } from '../errors.js';
 import { type Incarnation, isNodeId, type NodeId, parseIncarnation, parseNodeId } from '../ids.js';

@@ -5,8 +5,8 @@
  */
 
 import { parseFunctions, parseInteger, parseKnown } from '../checks/arguments.js';
-import { describeThrown } from '../checks/describe-value.js';
 import { parseText } from '../checks/text.js';
+import { describeThrown } from '../describe-value.js';
 import { type Bytes, ByteWriter } from '../encoding/bytes.js';
 import {
   type ConsensusEngine,

@@ -40,7 +40,7 @@ export interface RecordedRun {
  * Reads a recording of one or more nodes. Duplicate blocks are ignored. After a missing block, the recording
  * of that node continues at its next checkpoint.
  *
- * @param files - Contents of the files, in any order. The result refers to these bytes without copying them.
+ * @param files - Contents of the files, in any order.
  * @param onSkipped - Called for invalid bytes. By default, incomplete blocks are ignored and damage is an error.
  * @returns The runs, ordered by node and time.
  * @throws DecodeError when a file has another format, or is damaged and `onSkipped` is not given.
@@ -52,7 +52,9 @@ export function readRecording(
   if (typeof files?.[Symbol.iterator] !== 'function' || ArrayBuffer.isView(files))
     throw new InvalidArgumentError('files must be a list of byte arrays');
   const blocks = [...files].flatMap((bytes, file) =>
-    readBlocks(parseBytes(bytes, 'a recording file'), (skipped) => onSkipped({ file, ...skipped })),
+    readBlocks(new Uint8Array(parseBytes(bytes, 'a recording file')), (skipped) =>
+      onSkipped({ file, ...skipped }),
+    ),
   );
   blocks.sort((left, right) => compareOrigins(left, right) || left.sequence - right.sequence);
   const runs: RecordedRun[] = [];

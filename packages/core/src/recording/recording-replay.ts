@@ -1,8 +1,8 @@
 /** Replays a recorded run, and compares the engine's effects and fingerprints (state hashes) with the recorded ones. */
 
 import { parseKnown } from '../checks/arguments.js';
-import { describeThrown } from '../checks/describe-value.js';
 import { wellFormed } from '../checks/text.js';
+import { describeThrown } from '../describe-value.js';
 import type { Fingerprint } from '../encoding/fingerprint.js';
 import type { ConsensusEngine, Effects, EngineMessage, MessageCodec } from '../engine/engine.js';
 import { InvalidArgumentError } from '../errors.js';

@@ -7,7 +7,7 @@
 
 import { ByteReader, type Bytes, ByteWriter, DecodeError, type LogIndex, type Term } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
-import { readSavedRule, type SavedRule, writeSavedRule } from '../saved-rule.js';
+import { readSavedRule, type SavedRule, writeSavedRule } from '../saved-group.js';
 import type { SlotRange } from './slot-ranges.js';
 
 /** Votes in one ballot for values that were first proposed in earlier ballots. */
@@ -27,9 +27,10 @@ export interface HardState extends SavedRule {
   readonly votesAgain: readonly VotesAgain[];
 }
 
-/** First byte of the record. Raft uses another value, so that each engine refuses the storage of the other. */
-const formatVersion = 0x50;
-const raftFormatVersion = 1;
+/** First byte of the record. Raft uses other values, so that each engine refuses the storage of the other. */
+const formatVersion = 0x51;
+const firstFormatVersion = 0x50;
+const raftFormatVersions = [1, 2];
 
 /** The hard state of a node that was never started. */
 export const blankHardState: HardState = { promised: 0, decided: 0, startNumber: 0, votesAgain: [] };
@@ -67,19 +68,19 @@ export function encodeHardState(state: HardState): Bytes {
  *
  * @param bytes - The `hardState` of a write or of a recovered state.
  * @returns The promised ballot, the decided index, the start number, the votes for values that were first proposed
- * in an earlier ballot, and the fingerprint of the quorum rule.
+ * in an earlier ballot, and the fingerprints of the founding members and the quorum rule.
  * @throws DecodeError when the bytes are not a hard state of a known version.
  */
 export function decodeHardState(bytes: Uint8Array): HardState {
   const reader = new ByteReader(bytes);
   const version = reader.u8();
-  if (version === raftFormatVersion)
+  if (raftFormatVersions.includes(version))
     throw new DecodeError(
       'the hard state was saved by Raft, and Multi-Paxos cannot read it: start this node with Raft',
     );
-  if (version !== formatVersion) {
+  if (version < firstFormatVersion || version > formatVersion) {
     throw new DecodeError(
-      `paxos hard state has format version ${version}: this release reads version ${formatVersion}`,
+      `paxos hard state has format version ${version}: this release reads versions ${firstFormatVersion} to ${formatVersion}`,
     );
   }
   const promised = reader.varint();
@@ -92,7 +93,7 @@ export function decodeHardState(bytes: Uint8Array): HardState {
     const through = from + reader.varint();
     votesAgain.push({ from, through, ballot: reader.varint() });
   }
-  const rule = readSavedRule(reader);
+  const rule = readSavedRule(reader, version === firstFormatVersion);
   reader.end();
   return { promised, decided, startNumber, votesAgain, ...rule };
 }

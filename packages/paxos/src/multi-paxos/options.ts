@@ -11,7 +11,7 @@ export interface MultiPaxosLimits extends SharedLimits {
   /** Maximum number of proposed slots that are not decided yet; further commands wait. Default 10 000. */
   readonly windowSlotsMax?: number | undefined;
   /**
-   * The quorum rule. It must be the same on every node of the group, which is not checked. It can never change: a
+   * The quorum rule. Nodes with different rules ignore each other. It can never change: once a node has voted, a
    * restart with another rule is refused, and so is a membership change that does not fit the rule.
    * Default: majorities in both phases.
    */

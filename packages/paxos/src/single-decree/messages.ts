@@ -5,7 +5,7 @@ import type { EngineMessage, Term } from '@synod/core';
 export interface SingleDecreeVote {
   /** Ballot of the vote. */
   readonly ballot: Term;
-  /** The value voted for. Not copied, so it must not be modified. */
+  /** The value voted for. */
   readonly value: Uint8Array;
 }
 

@@ -8,6 +8,10 @@ export class RecoveredEntries extends DurableState {
   readonly #pool = new BytePool();
   #discardedIndex = 0;
 
+  constructor() {
+    super(undefined, { sharesBytes: true });
+  }
+
   /**
    * Applies a change, but skips entries that are already discarded. The data of the remaining entries is copied out of
    * the read buffer, so that this large buffer can be garbage-collected.

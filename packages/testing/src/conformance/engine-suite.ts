@@ -13,6 +13,7 @@ import {
 } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
 import { assert } from '../stepped/contract-check.js';
+import { bufferCases } from './buffer-cases.js';
 import { changeCases } from './change-cases.js';
 import { durabilityCases } from './durability-cases.js';
 import {
@@ -27,6 +28,7 @@ import {
   type EngineUnderTest,
   proposeAs,
 } from './engine-trial.js';
+import { groupCases } from './group-cases.js';
 import { hostCases } from './host-cases.js';
 import { progressCases } from './progress-cases.js';
 import { leadershipCases, logCases, membershipCases } from './protocol-cases.js';
@@ -66,6 +68,8 @@ export function engineCases<Message extends EngineMessage>(
     ...readCases,
     ...transferCases,
     ...repairCases,
+    ...groupCases,
+    ...bufferCases,
   };
   return Object.entries(cases).map(([name, run]) => ({ name, run: () => run(engine) }));
 }

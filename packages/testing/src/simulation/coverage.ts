@@ -83,4 +83,5 @@ export const expectedSituations: readonly string[] = [
   'leadership transferred',
   'leadership transfer failed',
   'timing changed',
+  'edited options refused',
 ];

@@ -51,6 +51,7 @@ export {
   type LastingFault,
   type MembershipPlan,
   nodeIds,
+  type OptionsEdit,
   type PlainFault,
   parseScript,
   type RecoveryConditions,

@@ -100,6 +100,12 @@ export interface EngineUnderTest<Message extends EngineMessage> extends CheckedE
    * @param clocks - Guarantees about the clocks, which determine whether leases are safe.
    */
   create(start: EngineStart, settings: Random, clocks: ClockGuarantee): ConsensusEngine<Message>;
+  /** Like `create`, but with another quorum rule, for the fault `editOptions`. Only for engines that have such rules. */
+  createWithOtherRule?(
+    start: EngineStart,
+    settings: Random,
+    clocks: ClockGuarantee,
+  ): ConsensusEngine<Message>;
 }
 
 /** A request of a client with its answer and their times, as observed by the client. */

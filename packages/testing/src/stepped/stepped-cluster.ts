@@ -249,10 +249,7 @@ export class SteppedCluster<Message extends EngineMessage> {
     else this.lose(message);
   }
 
-  /**
-   * Passes messages to their receivers, even over a cut link or from a crashed sender. The messages are encoded into a
-   * reused buffer. They are decoded from a copy of that buffer, because engines keep references to the decoded bytes.
-   */
+  /** Passes messages to their receivers through the codec, even over a cut link or from a crashed sender. */
   receive(messages: readonly Message[]): void {
     const codec = this.#codec;
     this.#writer.clear();

@@ -3,6 +3,11 @@ import { inRaft, type PlantedBug } from './planted-bug.js';
 
 /** Planted bugs in membership changes: whose votes count, when a change takes effect, and which nodes are informed. */
 export const memberBugs: readonly PlantedBug[] = [
+  inRaft('founders-not-checked', 'restarts with other founding members than those of its saved state', {
+    file: 'raft/state.ts',
+    from: 'if (hasTakenPart(recovered, hardState.term))',
+    to: 'if (false)',
+  }),
   inRaft('joint-by-new-voters', 'counts only the new voters during a membership change (Raft §6)', {
     file: 'core/engine/quorum.ts',
     from: '[incoming, membership.outgoingVoters];',

@@ -135,6 +135,8 @@ export class Faults {
       case 'shutdown':
         node.shutDown();
         return true;
+      case 'editOptions':
+        return node.restartEdited(fault.edit);
       case 'failedSync':
         node.store.nextSync = 'fails';
         return true;

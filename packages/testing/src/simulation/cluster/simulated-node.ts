@@ -23,14 +23,16 @@ import {
 } from '@synod/core';
 import { invariant } from '@synod/core/toolkit';
 import { beginFrame, endFrame } from '@synod/integrity';
+import { isRefused } from '../../refused-start.js';
 import { checkRestartTerm, durableVote } from '../checks/claims.js';
 import type { LeaseWatch } from '../checks/lease-watch.js';
 import { ReportedState } from '../checks/reported-state.js';
 import { check, guardEngine } from '../checks/violation.js';
 import { exponential } from '../drawing.js';
-import type { Script } from '../scripts/script.js';
+import type { OptionsEdit, Script } from '../scripts/script.js';
 import type { RunOptions } from '../subject.js';
 import { AppliedMachine, type CallResult, type ChangeResult, type MachineWorld } from './applied-machine.js';
+import { editFounders } from './edited-options.js';
 import type { Links, LinkWorld } from './links.js';
 import { ModelledStore, type StopReason } from './modelled-store.js';
 import { ProcessPause } from './process-pause.js';
@@ -142,33 +144,43 @@ export class SimulatedNode {
     return this.#engine?.fingerprint() ?? '';
   }
 
-  /** Starts the process with the state on disk. */
-  start(): void {
+  /**
+   * Starts the process with the state on disk.
+   *
+   * @param edit - A mistake in the options, which the engine has been seen to accept.
+   */
+  start(edit?: OptionsEdit): void {
     invariant(this.state === 'down', `${this.id} must be down before it starts`);
     this.state = 'up';
     this.starts++;
     const { id, starts, disk } = this;
-    const { subject, script, conditions, coverage, ledger, timing } = this.#world;
+    const { subject, coverage, ledger, timing } = this.#world;
     this.applied = new AppliedMachine(this, this.#world);
     this.#reported.commitIndex = 0;
     if (disk.snapshot !== undefined && starts > 1) coverage.reach('restart from a snapshot');
     ledger.started(id, disk);
-    const seed = `${script.seed}/${id}/${starts}`;
-    const { savesInFlightMax } = conditions;
-    const start = {
-      id,
-      membership: ledger.memberships.at(0),
-      recovered: disk.recover(),
-      seed,
-      savesInFlightMax,
-    };
-    const clocks = { clockDriftMax: conditions.clockDriftMax };
-    this.#engine = guardEngine(id, () => subject.engine.create(start, this.#settings.clone(), clocks));
+    this.#engine = guardEngine(id, () => this.#createEngine(edit));
     const { term, membership } = this.#engine.status();
     checkRestartTerm(id, term, durableVote(subject.engine, disk.hardState));
     this.#reported.begin(term, membership);
     if (timing !== undefined) this.retime(timing);
     this.#settle();
+  }
+
+  /**
+   * Restarts the process with a mistake in its options, and returns whether it did. A node with an empty disk is left
+   * alone, because nothing can tell it that its options are wrong.
+   */
+  restartEdited(edit: OptionsEdit): boolean {
+    const { subject, coverage } = this.#world;
+    const { entries, snapshot } = this.disk.recover();
+    if (entries.length === 0 && snapshot === undefined) return false;
+    if (edit === 'otherRule' && subject.engine.createWithOtherRule === undefined) return false;
+    this.shutDown();
+    if (guardEngine(this.id, () => isRefused(() => this.#createEngine(edit))))
+      coverage.reach('edited options refused');
+    else this.start(edit);
+    return true;
   }
 
   /** Shuts the process down gracefully: pending writes are completed first. */
@@ -298,6 +310,21 @@ export class SimulatedNode {
       this.#world.coverage.reach('snapshot taken');
       this.step({ type: 'snapshotSaved', meta });
     });
+  }
+
+  #createEngine(edit: OptionsEdit | undefined): ConsensusEngine<EngineMessage> {
+    const { id, starts, disk } = this;
+    const { subject, script, conditions, ledger } = this.#world;
+    const start = {
+      id,
+      membership: editFounders(ledger.memberships.at(0), id, edit),
+      recovered: disk.recover(),
+      seed: `${script.seed}/${id}/${starts}`,
+      savesInFlightMax: conditions.savesInFlightMax,
+    };
+    const parameters = [start, this.#settings.clone(), { clockDriftMax: conditions.clockDriftMax }] as const;
+    const edited = edit === 'otherRule' ? subject.engine.createWithOtherRule?.(...parameters) : undefined;
+    return edited ?? subject.engine.create(...parameters);
   }
 
   /** With bounded clock drift, half of the reads use the leader's lease. All other reads use a quorum. */

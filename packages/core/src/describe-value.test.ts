@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeThrown } from '../describe-value.js';
+import { describeThrown } from './describe-value.js';
 
 const cyclic = new AggregateError([]);
 cyclic.errors.push(cyclic);

@@ -1,22 +1,24 @@
 /**
- * Ties the durable state of a node to its quorum rule. A phase-1 quorum of one rule need not intersect a phase-2 quorum
- * of another, so a restart with another rule could lose a chosen value. The durable record therefore ends with a
- * fingerprint of the rule. Majorities, the default, have no fingerprint and add nothing to the record.
+ * Ties the durable state of a node to its founding members and its quorum rule. A phase-1 quorum of one rule need not
+ * intersect a phase-2 quorum of another, so a restart with another rule could lose a chosen value. The durable record
+ * therefore ends with a fingerprint of each. Majorities, the default, have none.
  */
 
 import {
   type ByteReader,
   type ByteWriter,
-  DecodeError,
   type Fingerprint,
   FingerprintBuilder,
   InvalidArgumentError,
   type NodeId,
 } from '@synod/core';
+import { readFingerprint } from '@synod/engine-parts';
 import type { QuorumRule } from './quorum-system.js';
 
-/** The part of a durable record that identifies the quorum rule. */
+/** The part of a durable record that identifies the founding members and the quorum rule. */
 export interface SavedRule {
+  /** Fingerprint of the founding members. If it is absent, the node adopts those of its options. */
+  readonly foundersFingerprint?: Fingerprint | undefined;
   /** Fingerprint of the option `quorums` with which the record was saved; absent for majorities. */
   readonly ruleFingerprint?: Fingerprint | undefined;
 }
@@ -56,16 +58,16 @@ export function demandSavedRule(id: NodeId, saved: SavedRule, rule: QuorumRule |
   );
 }
 
-/** Writes the last field of a record. */
-export function writeSavedRule(writer: ByteWriter, { ruleFingerprint }: SavedRule): void {
-  if (ruleFingerprint !== undefined) writer.string(ruleFingerprint);
+/** Writes the last fields of a record. */
+export function writeSavedRule(writer: ByteWriter, saved: SavedRule): void {
+  writer.string(saved.ruleFingerprint ?? '');
+  writer.string(saved.foundersFingerprint ?? '');
 }
 
-/** Reads the last field of a record. */
-export function readSavedRule(reader: ByteReader): SavedRule {
-  if (reader.remaining === 0) return {};
-  const ruleFingerprint = reader.string();
-  if (!/^[0-9a-f]{16}$/.test(ruleFingerprint))
-    throw new DecodeError('the record ends with bytes that are not the fingerprint of a quorum rule');
-  return { ruleFingerprint };
+/** Reads the last fields of a record. The first format has no founders, and ends before the rule if there is none. */
+export function readSavedRule(reader: ByteReader, isFirstFormat: boolean): SavedRule {
+  if (isFirstFormat && reader.remaining === 0) return {};
+  const ruleFingerprint = readFingerprint(reader, 'a quorum rule');
+  const foundersFingerprint = isFirstFormat ? undefined : readFingerprint(reader, 'the founding members');
+  return { ...(ruleFingerprint && { ruleFingerprint }), ...(foundersFingerprint && { foundersFingerprint }) };
 }

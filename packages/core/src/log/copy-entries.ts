@@ -1,0 +1,52 @@
+/** Copies the bytes of many entries or commands at once. */
+import type { Bytes } from '../encoding/bytes.js';
+import type { Entry } from './entry.js';
+
+/** V8 keeps an array of up to this length on its heap, where it costs less than a view. */
+const shortBytesMax = 64;
+
+/** Copies share one allocation up to this size. A copy that is still in use keeps its whole block alive. */
+const blockBytesMax = 256 * 1024;
+
+/** Copies the data of one batch into few allocations, because an allocation costs more than copying a kilobyte. */
+export class BatchCopier {
+  #remaining = 0;
+  #block: ArrayBuffer | undefined;
+  #used = 0;
+  #free = 0;
+
+  /** @param items - The items whose data will be copied. */
+  constructor(items: readonly { readonly data: Uint8Array }[]) {
+    for (const { data } of items) if (data.length > shortBytesMax) this.#remaining += data.length;
+  }
+
+  /** Returns a copy of the data of an item. */
+  copy(data: Uint8Array): Bytes {
+    const { length } = data;
+    // The constructor copies a Buffer too, unlike slice().
+    if (length <= shortBytesMax || (length > this.#free && length >= this.#remaining))
+      return new Uint8Array(data);
+    if (this.#block === undefined || length > this.#free) {
+      this.#free = Math.max(length, Math.min(this.#remaining, blockBytesMax));
+      this.#block = new ArrayBuffer(this.#free);
+      this.#used = 0;
+    }
+    const copy = new Uint8Array(this.#block, this.#used, length);
+    copy.set(data);
+    this.#used += length;
+    this.#free -= length;
+    this.#remaining -= length;
+    return copy;
+  }
+}
+
+/** Returns entries that share no bytes with the given ones. */
+export function copyEntries(entries: readonly Entry[]): readonly Entry[] {
+  if (entries.length === 0) return entries;
+  const copier = new BatchCopier(entries);
+  return entries.map(({ index, term, kind, data, proposal }) =>
+    proposal === undefined
+      ? { index, term, kind, data: copier.copy(data) }
+      : { index, term, kind, data: copier.copy(data), proposal },
+  );
+}

@@ -1,0 +1,42 @@
+/**
+ * What happens to values as they enter and leave an engine. Bytes are copied in both directions, unless the host has set
+ * `sharesBytes`, so that no code outside can change the log. Outgoing messages get the mark of the group.
+ */
+import type { Effects, EngineMessage } from '@synod/core';
+import { copyEntries } from '@synod/core/toolkit';
+import type { EngineState } from './engine-state.js';
+import { markMessage } from './group.js';
+import type { MessageFormat } from './message-format.js';
+
+/** Returns a received message in a form whose bytes the engine may keep. */
+export function takeIn<Message extends EngineMessage>(
+  { sharesBytes }: EngineState<Message>,
+  format: MessageFormat<Message>,
+  message: Message,
+): Message {
+  return sharesBytes ? message : format.copy(message);
+}
+
+/** Returns effects in the form in which the host gets them. */
+export function handOut<Message extends EngineMessage>(
+  { mark, hostChecksGroup, sharesBytes }: EngineState<Message>,
+  format: MessageFormat<Message>,
+  effects: Effects<Message> | undefined,
+): Effects<Message> | undefined {
+  if (effects === undefined) return undefined;
+  const { save, send, snapshots } = effects;
+  if (!hostChecksGroup) {
+    for (const message of send) markMessage(message, mark);
+    for (const work of snapshots) if (work.type === 'send') markMessage(work.message, mark);
+  }
+  if (sharesBytes) return effects;
+  // The engine has just created these objects and does not keep them, so their fields can be replaced.
+  for (const message of send) format.copyInPlace(message);
+  if (save !== undefined) writable(save).entries = copyEntries(save.entries);
+  writable(effects).committed = copyEntries(effects.committed);
+  return effects;
+}
+
+function writable<Value>(value: Value): { -readonly [Name in keyof Value]: Value[Name] } {
+  return value;
+}
