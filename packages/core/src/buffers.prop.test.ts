@@ -43,7 +43,7 @@ it('a DurableState keeps and lends no bytes', () => {
 it('a MemoryNodeStorage keeps and lends no bytes, also before its sync', async () => {
   await fc.assert(
     fc.asyncProperty(commands, async (data) => {
-      const storage = new MemoryNodeStorage('0'.repeat(31) + '1');
+      const storage = new MemoryNodeStorage('1'.repeat(32));
       const write = stateOf(data);
       const saved = storage.save({ ...write, receipt: { sequence: 1 } });
       overwrite(write);

@@ -87,7 +87,7 @@ export function reasonForeign(
 }
 
 function differenceOf(own: GroupMark, { from, group, leaseTerms }: EngineMessage): string | undefined {
-  if (typeof group !== 'number') return undefined;
+  if (group === undefined) return undefined;
   if (group !== own.group) return `${from} was started with other founding members or other quorums`;
   const isSame =
     leaseTerms?.electionTicks === own.leaseTerms?.electionTicks &&

@@ -118,6 +118,7 @@ export function createMessageFormat<Message extends EngineMessage & { readonly t
       try {
         parseString(parseObject(message, 'it').from, 'from');
         parseString(message.to, 'to');
+        checkMark(message);
         if (isFrequent?.(message) !== true) checkFields(lists, message);
       } catch (error) {
         throw new InvalidArgumentError(
@@ -152,6 +153,13 @@ export function createMessageFormat<Message extends EngineMessage & { readonly t
       fields[withBytes.name] = withBytes.copy?.(fields[withBytes.name]);
     },
   };
+}
+
+function checkMark({ group, leaseTerms }: EngineMessage): void {
+  field.optionalInteger(group, 'group');
+  if (leaseTerms === undefined) return;
+  field.integer(parseObject(leaseTerms, 'leaseTerms').electionTicks, 'leaseTerms.electionTicks');
+  field.integer(leaseTerms.driftTicks, 'leaseTerms.driftTicks');
 }
 
 /** Bit in the type number of an encoded message that is set when the mark of the sender's group follows the message. */
