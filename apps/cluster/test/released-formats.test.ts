@@ -27,6 +27,8 @@ interface Fixture {
   readonly files: Readonly<Record<string, string>>;
   /** What n1 sent on its connection to n2 after these files were saved. */
   readonly sent?: readonly string[];
+  /** What the release itself printed after it had opened these files. */
+  readonly printed?: string;
 }
 
 const folder = fileURLToPath(new URL('golden/releases', import.meta.url));
@@ -39,6 +41,7 @@ const tapPort = 8752;
 const stored = 8;
 const sent = 3;
 const machine = [process.execPath, fileURLToPath(new URL('released-machine.mjs', import.meta.url))];
+const records = fileURLToPath(new URL('released-records.mjs', import.meta.url));
 
 afterEach(cleanUp);
 
@@ -66,6 +69,11 @@ describe.each(recorded ? [] : readdirSync(folder))('release %s', (release) => {
     expect(await runCommand(...machine, directory)).toMatch(
       /count: 3n, day: 1970-01-01.*Uint8Array\(2\) \[ 1, 2 \]/s,
     );
+  });
+
+  test.for(engines)('locks, schedules and idempotency keys with %s are as they were', async (engine) => {
+    const { directory, fixture } = await unpack(path.join(folder, release, `records-${engine}.json.gz`));
+    expect(await runRecords(directory, engine, 'print')).toBe(fixture.printed);
   });
 });
 
@@ -116,7 +124,18 @@ describe.runIf(recorded)('records (needs SYNOD_RECORD_RELEASE with the name of a
     await runCommand(...machine, directory);
     await save('machine', { files: await filesOf(directory) });
   });
+
+  test.for(engines)('locks, schedules and idempotency keys with %s', async (engine) => {
+    const directory = await temporaryDirectory('records');
+    await runRecords(directory, engine, 'write');
+    const files = await filesOf(directory);
+    await save(`records-${engine}`, { files, printed: await runRecords(directory, engine, 'print') });
+  });
 });
+
+async function runRecords(directory: string, engine: string, mode: 'write' | 'print'): Promise<string> {
+  return await runCommand(process.execPath, records, directory, engine, `${await reservePorts(1)}`, mode);
+}
 
 function entry(number: number) {
   return { key: `key-${String(number).padStart(2, '0')}`, value: `value ${number}` };
@@ -139,7 +158,7 @@ async function filesOf(directory: string): Promise<Fixture['files']> {
   const files: Record<string, string> = {};
   for (const name of await fs.readdir(directory, { recursive: true })) {
     const file = path.join(directory, name);
-    if (!/^(lock|reserve)/.test(name) && (await fs.stat(file)).isFile())
+    if (!/^(lock|reserve)/.test(path.basename(name)) && (await fs.stat(file)).isFile())
       files[name] = await fs.readFile(file, 'base64');
   }
   return files;
