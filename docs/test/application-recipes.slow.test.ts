@@ -151,15 +151,15 @@ it("the recipe for a command's result gives each concurrent caller its own, alth
   expect(Math.max(...totals)).toBeLessThanOrEqual(totals.length + unknown.length);
 });
 
-it('an update with a loose schema keeps the fields that newer code adds meanwhile', async () => {
+it('an update with a schema keeps the fields that newer code adds meanwhile', async () => {
   await using etcd = await startEtcd();
   await using client = connect(etcd.endpoints);
   const newer = etcd.client.keys('limits/');
   await newer.put('search', { perMinute: 60, burst: 5 });
   const deploy = vi.fn().mockImplementationOnce(() => newer.put('search', { perMinute: 70, zone: 'eu' }));
-  await client.keys('limits/', z.looseObject({ perMinute: z.number() })).update('search', async (old) => {
+  await client.keys('limits/', z.object({ perMinute: z.number() })).update('search', async (old) => {
     await deploy();
-    return { ...old, perMinute: 2 * (old?.perMinute ?? 0) };
+    return { perMinute: 2 * (old?.perMinute ?? 0) };
   });
   expect((await newer.get('search'))?.value).toEqual({ perMinute: 140, zone: 'eu' });
 });

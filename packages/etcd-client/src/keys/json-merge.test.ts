@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+import { mergeJson } from './json-merge.js';
+
+const long = '1234567890123456789';
+const rounded = `${Number(long)}`;
+const rows = '[{id:1,n:1,x:7},{id:2,n:2,x:8}]';
+const seen = '[{id:1,n:1},{id:2,n:2}]';
+
+it.each([
+  ['an unknown field stays', '{a:1,x:2}', '{a:1}', '{a:3}', '{a:3,x:2}'],
+  ['a nested one stays', '{o:{a:1,x:2}}', '{o:{a:1}}', '{o:{a:3}}', '{o:{a:3,x:2}}'],
+  ['a known field can be removed', '{a:1,b:1,x:2}', '{a:1,b:1}', '{a:1}', '{a:1,x:2}'],
+  ['a respelled one too', '{a:1,b_c:1}', '{a:1,bc:1}', '{a:1}', '{a:1}'],
+  ['an unknown field can be set', '{a:1,x:2}', '{a:1}', '{a:1,x:3}', '{a:1,x:3}'],
+  ['a converted field stays', '{a:1,s:2}', '{a:1,s:2000}', '{s:2000,a:3}', '{s:2,a:3}'],
+  ['a default is not stored', '{a:1}', '{a:1,d:5}', '{a:2,d:5}', '{a:2}'],
+  ['a changed default is stored', '{a:1}', '{a:1,d:5}', '{a:1,d:6}', '{a:1,d:6}'],
+  ['a long integer stays', `{i: ${long},a:1}`, `{i:${rounded},a:1}`, `{i:${rounded},a:2}`, `{i:${long},a:2}`],
+  ['it moves in an array', `[1,${long}]`, `[1,${rounded}]`, `[${rounded}]`, `[${long}]`],
+  ['another type replaces all', '{a:1,x:2}', '{a:1}', '[1]', '[1]'],
+  ['elements are reordered', rows, seen, '[{id:2,n:2},{id:1,n:1}]', '[{id:2,n:2,x:8},{id:1,n:1,x:7}]'],
+  ['all are edited', rows, seen, '[{id:1,n:2},{id:2,n:3}]', '[{id:1,n:2,x:7},{id:2,n:3,x:8}]'],
+  ['one is removed and one edited', rows, seen, '[{id:2,n:5}]', '[{id:2,n:5,x:8}]'],
+  ['a new one inherits nothing', rows, seen, '[{id:3,n:3},{id:2,n:2}]', '[{id:3,n:3},{id:2,n:2,x:8}]'],
+  ['the only known field is edited', '[{n:1,x:7}]', '[{n:1}]', '[{n:2}]', '[{n:2,x:7}]'],
+  ['the schema sorts', rows, '[{id:2,n:2},{id:1,n:1}]', '[{id:2,n:2}]', '[{id:2,n:2,x:8}]'],
+  ['the schema converts elements', '[1,2]', '[1000,2000]', '[2000,3]', '[2,3]'],
+])('%s', (_, ...texts) => {
+  const [stored = '', before = '', after = '', merged] = texts.map((text) =>
+    text.replace(/([a-z_]+):/g, '"$1":'),
+  );
+  expect(mergeJson(stored, before, after)).toBe(merged);
+});
+
+it('texts and names that look like JSON stay texts', () => {
+  const odd = String.raw`"__proto__":{"\":":"\\"},"t":"\": [1, {\u00e4"`;
+  expect(mergeJson(`{${odd}, "a" : 1}`, '{"a":1}', '{"a":2}')).toBe(`{"a":2,${odd}}`);
+});

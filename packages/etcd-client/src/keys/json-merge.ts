@@ -1,0 +1,160 @@
+/**
+ * Applies the changes that an update has made to a value to its stored JSON text, and keeps the rest of that text. The
+ * update's function does not see all that is stored: a schema removes and converts fields, and `JSON.parse` rounds long
+ * numbers. So this is a three-way merge of the *stored* value, the value *before* the function, and the value *after* it.
+ */
+
+/** A JSON value in which each scalar is still its source text. */
+type Tree = string | Tree[] | Fields;
+type Fields = Map<string, Tree>;
+
+/** Matches a string, with the colon after it if it is a name, or another scalar. */
+const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"(\s*:)?|[^\s,:[\]{}"]+/g;
+
+/**
+ * Returns the JSON text to store. Where `before` and `after` agree, it has what is stored. That includes the fields that
+ * neither has. All arguments must be valid JSON.
+ */
+export function mergeJson(stored: string, before: string, after: string): string {
+  if (stored === before) return after;
+  return textOf(merge(parse(stored), parse(before), parse(after)));
+}
+
+function parse(text: string): Tree {
+  const quoted = text.replace(tokens, (token, colon) => (colon ? token : JSON.stringify(token)));
+  return JSON.parse(quoted, (_name, value: string | object) =>
+    typeof value === 'string' || Array.isArray(value) ? value : new Map(Object.entries(value)),
+  );
+}
+
+function merge(stored: Tree | undefined, before: Tree | undefined, after: Tree): Tree {
+  if (stored === undefined || before === undefined) return after;
+  if (isEqual(before, after)) return stored;
+  if (stored instanceof Map && before instanceof Map && after instanceof Map)
+    return mergeFields(stored, before, after);
+  if (!Array.isArray(stored) || !Array.isArray(before) || !Array.isArray(after)) return after;
+  const sources = sourcesOf(stored, before);
+  const origins = originsOf(before, after);
+  return after.map((element, at) => {
+    const origin = origins[at];
+    return origin === undefined ? element : merge(sources[origin], before[origin], element);
+  });
+}
+
+function mergeFields(stored: Fields, before: Fields, after: Fields): Fields {
+  const merged: Fields = new Map();
+  for (const [name, value] of after) {
+    // A field that the schema has added, such as a default, is stored only if the function has changed it.
+    if (stored.has(name) || !isEqual(before.get(name), value))
+      merged.set(name, merge(stored.get(name), before.get(name), value));
+  }
+  // A field that the schema only spells differently is not hidden, so the function can remove it.
+  const removed = new Set(
+    [...before.keys()].filter((name) => !stored.has(name) && !after.has(name)).map(lettersOf),
+  );
+  for (const [name, value] of stored)
+    if (!before.has(name) && !after.has(name) && !removed.has(lettersOf(name))) merged.set(name, value);
+  return merged;
+}
+
+function lettersOf(name: string): string {
+  return name.toLowerCase().replace(/[\s_-]/g, '');
+}
+
+/** Returns the stored element for each element of `before`. A schema may have sorted or filtered the array. */
+function sourcesOf(stored: readonly Tree[], before: readonly Tree[]): readonly Tree[] {
+  const unused = new Set(stored.keys());
+  const sources: Tree[] = [];
+  for (const element of before) {
+    const count = sources.length;
+    for (const at of unused) {
+      const source = stored[at];
+      if (source === undefined || !isReadAs(source, element)) continue;
+      sources.push(source);
+      unused.delete(at);
+      break;
+    }
+    // The schema converts elements, so only their positions relate them.
+    if (sources.length === count) return stored.length === before.length ? stored : [];
+  }
+  return sources;
+}
+
+/** Returns whether `read` is `stored`, apart from rounding and from fields that only one of them has. */
+function isReadAs(stored: Tree | undefined, read: Tree): boolean {
+  if (typeof read === 'string')
+    return typeof stored === 'string' && (stored === read || JSON.parse(stored) === JSON.parse(read));
+  if (Array.isArray(read))
+    return Array.isArray(stored) && read.every((element, at) => isReadAs(stored[at], element));
+  return (
+    stored instanceof Map &&
+    [...read].every(([name, value]) => !stored.has(name) || isReadAs(stored.get(name), value))
+  );
+}
+
+/** Returns the position in `before` of each element of `after`, or `undefined` for a new element. */
+function originsOf(before: readonly Tree[], after: readonly Tree[]): (number | undefined)[] {
+  const unused = new Set(before.keys());
+  const take = (at: number | undefined) => (at !== undefined && unused.delete(at) ? at : undefined);
+  const isInPlace = before.length === after.length;
+  const kept = after.map((element, at) => (isInPlace && isEqual(before[at], element) ? take(at) : undefined));
+  const byText = positionsBy(before, (element, at) => (unused.has(at) ? [textOf(element)] : []));
+  const moved = after.map((element, at) => kept[at] ?? take(byText.get(textOf(element))?.shift()));
+  // An edited element is recognized by the fields, such as an id, that it shares with only one element.
+  const byField = positionsBy(before, fieldsOf);
+  const edited = after.map((element, at) => {
+    if (moved[at] !== undefined) return moved[at];
+    const votes = new Map<number, number>();
+    for (const field of fieldsOf(element)) {
+      const [only, other] = byField.get(field) ?? [];
+      if (only !== undefined && other === undefined && unused.has(only))
+        votes.set(only, (votes.get(only) ?? (only === at ? 0.5 : 0)) + 1);
+    }
+    return take([...votes].sort(([, left], [, right]) => right - left)[0]?.[0]);
+  });
+  return after.map((element, at) => edited[at] ?? (mayBeEdit(before[at], element) ? take(at) : undefined));
+}
+
+function positionsBy(
+  elements: readonly Tree[],
+  keysOf: (element: Tree, at: number) => readonly string[],
+): Map<string, number[]> {
+  const positions = new Map<string, number[]>();
+  for (const [at, element] of elements.entries())
+    for (const key of keysOf(element, at)) {
+      const all = positions.get(key) ?? [];
+      all.push(at);
+      positions.set(key, all);
+    }
+  return positions;
+}
+
+/** An object whose several fields have all changed is a new element, which inherits nothing from the one that it replaces. */
+function mayBeEdit(before: Tree | undefined, after: Tree): boolean {
+  if (!(before instanceof Map && after instanceof Map) || before.size < 2) return true;
+  return [...after].some(([name, value]) => isEqual(before.get(name), value));
+}
+
+/** Compares values, whatever the order of their fields. */
+function isEqual(one: Tree | undefined, other: Tree): boolean {
+  if (typeof other === 'string') return one === other;
+  if (Array.isArray(other))
+    return (
+      Array.isArray(one) && one.length === other.length && other.every((each, at) => isEqual(one[at], each))
+    );
+  return (
+    one instanceof Map &&
+    one.size === other.size &&
+    [...other].every(([name, value]) => isEqual(one.get(name), value))
+  );
+}
+
+function textOf(tree: Tree): string {
+  if (typeof tree === 'string') return tree;
+  return Array.isArray(tree) ? `[${tree.map(textOf).join()}]` : `{${fieldsOf(tree).join()}}`;
+}
+
+function fieldsOf(tree: Tree): string[] {
+  if (!(tree instanceof Map)) return [];
+  return Array.from(tree, ([name, value]) => `${JSON.stringify(name)}:${textOf(value)}`);
+}
