@@ -37,7 +37,8 @@ console.log(print('old holder', lock.token));
 
 // #region signal
 const work = setTimeout(60_000, 'done', { signal: next.signal }).catch(() => next.signal.reason.code);
-await client.keys('restock/').clear(); // as an operator would break the lock
+const queue = client.keys('restock/', 'text');
+for await (const { key } of queue.list()) await queue.delete(key); // breaks the lock
 console.log('the work ends with', await work);
 await next.release();
 // #endregion signal

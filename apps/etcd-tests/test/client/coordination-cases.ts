@@ -76,6 +76,73 @@ export function locks(it: Define): void {
     await Promise.all([await waiting, ...holders].map((lock) => lock.release()));
   });
 
+  it('the lowest limit in the queue of a lock applies', async (fixture) => {
+    const { client } = fixture;
+    const exclusive = await client.lock('limits');
+    expect(await client.tryLock('limits', { limit: 3 })).toBeUndefined();
+    const waiting = client.lock('limits', { limit: 2, value: 'of two' });
+    await fixture.untilQueued('limits', 2);
+    await exclusive.release();
+    const holders = [await waiting, await client.lock('limits', { limit: 3 })];
+    expect(await collect(client.leader('limits'), 1)).toMatchObject([{ value: 'of two' }]);
+    const third = client.lock('limits', { limit: 3, timeoutMs: 300 });
+    await expect(third).rejects.toMatchObject({ code: 'TIMED_OUT' });
+    await Promise.all(holders.map((lock) => lock.release()));
+  });
+
+  it('a key that was rewritten without its lease contends until that lease ends', async (fixture) => {
+    const { client } = fixture;
+    const keys = client.keys('detached/', 'text');
+    await client.txn({ write: range(128).map((at) => keys.putting(`a${at}`, '')) });
+    await client.txn({ write: range(128).map((at) => keys.putting(`b${at}`, '')) });
+    const session = await client.session();
+    const name = session.id.toString(16);
+    await fixture.admin.call('Put', { key: Buffer.from(`detached/${name}`), lease: session.id }, {});
+    await keys.put(name, 'proclaimed');
+    expect(await client.tryLock('detached')).toBeUndefined();
+    expect(await collect(client.leader('detached'), 1)).toMatchObject([{ value: 'proclaimed' }]);
+    const waiting = client.withLock('detached', () => session.signal.aborted);
+    await fixture.untilQueued('detached', 258);
+    await session.close();
+    expect(await waiting).toBe(true);
+  });
+
+  it('clear spares the keys of locks, and no other key can pass for one', async (fixture) => {
+    const { client } = fixture;
+    const [cache, session] = [client.keys('cache/', 'text'), await client.session()];
+    const locks = [await client.lock('cache'), await client.lock('cache/m')];
+    const from = await cache.put('', 'first', { session });
+    await client.txn({ write: ['g', 'm/z', 'z'].map((key) => cache.putting(key, '')) });
+    const refused = cache.clear({ when: [cache.unchanged('g', undefined)] });
+    await expect(refused).rejects.toMatchObject({ code: 'CONDITION_FAILED' });
+    expect(await cache.clear({ when: locks.map(({ guard }) => guard) })).toBe(4);
+    expect((await collect(cache.watch({ from }), 3))[2]?.changes).toHaveLength(4);
+    expect(await fixture.keysUnder('cache/')).toHaveLength(2);
+    const name = session.id.toString(16);
+    for (const write of [
+      () => cache.put(name, '', { session }),
+      () => cache.update(name, () => '', { session }),
+    ])
+      await expect(write()).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    await Promise.all([session.close(), ...locks.map((lock) => lock.release())]);
+  });
+
+  it('clear ends, and spares them, while new locks keep arriving', async (fixture) => {
+    const locks = [await fixture.client.lock('busy/0')];
+    const client = fixture.intercepted((request, receiver, channel) => {
+      if (request.method.method !== 'Txn') return channel.start(request, receiver);
+      void fixture.client.lock(`busy/${locks.length}`).then((lock) => {
+        locks.push(lock);
+        channel.start(request, receiver);
+      });
+      return { resume() {}, cancel() {} };
+    });
+    await fixture.client.keys('busy/').put('data', 1);
+    expect(await client.keys('busy/').clear()).toBe(1);
+    expect(await fixture.keysUnder('busy/')).toHaveLength(locks.length);
+    await Promise.all(locks.map((lock) => lock.release()));
+  });
+
   it('trap 12: data, a service and other locks under a name do not block it', async (fixture) => {
     const client = fixture.connect();
     const data = client.keys('trap12/');

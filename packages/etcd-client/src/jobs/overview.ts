@@ -1,5 +1,6 @@
 /** Reads the locks, schedules and shares from the keys of a store, for the command `synod jobs` and the dashboard. */
 import { isLockKey, type Stored } from '../keys/ranges.js';
+import { decodeContender } from '../recipes/contenders.js';
 import { type Contender, type Jobs, type JobTable, jobTables, type ShareDocument } from './job-tables.js';
 import { type Run, recordFormat, scheduleKeys, showingLosses } from './schedule-record.js';
 import { decodeListing, sharePrefix } from './share.js';
@@ -84,7 +85,7 @@ export class JobOverview {
 
 /** Describes the owner of a lock's key. */
 export function contenderOf({ value, lease, createRevision: token }: Stored): Contender {
-  return { who: Buffer.from(value.subarray(0, 100)).toString() || `lease ${lease.toString(16)}`, token };
+  return { who: decodeContender(value.subarray(0, 100)).text || `lease ${lease.toString(16)}`, token };
 }
 
 function shareDocumentOf([name, { members, owners }]: [string, ShareKeys]): ShareDocument {

@@ -31,8 +31,8 @@ const bugs: readonly PlantedBug[] = [
   }),
   inStore('one-holder-too-many', 'grants a lock to the first waiter without waiting', {
     file: 'etcd-client/recipes/lock.ts',
-    from: 'ticket.keys <= limit ||',
-    to: 'ticket.keys <= limit + 1 ||',
+    from: 'ticket.keys === 1 ||',
+    to: 'ticket.keys <= claim.limit + 1 ||',
   }),
   inStore('guard-always-holds', 'guards a write with a condition that is always true', {
     file: 'etcd-client/recipes/lock.ts',
@@ -40,7 +40,7 @@ const bugs: readonly PlantedBug[] = [
     to: "guard: revisionIs(Buffer.from('none'), 'createRevision', 0),",
   }),
   inStore('data-blocks-election', 'takes any key under the name for a contender (once in Synod)', {
-    file: 'etcd-client/recipes/lock.ts',
+    file: 'etcd-client/recipes/contenders.ts',
     from: 'return lease !== 0n && prefix.nameOf(key) === lease.toString(16);',
     to: 'return true;',
   }),

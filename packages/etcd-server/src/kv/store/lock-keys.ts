@@ -49,7 +49,9 @@ export function* queryLockKeys(
     const key = first + id.toString(16);
     const position = end === undefined || key < end ? keys.find(key, result.revision) : undefined;
     const kv = position && withoutValue(position);
-    if (kv?.lease === id && matchesFilter(kv, range)) found.push(kv);
+    // A contender's key can have been rewritten without its lease.
+    if (kv && (kv.lease === id || kv.modRevision > kv.createRevision) && matchesFilter(kv, range))
+      found.push(kv);
     if (isStepFull(key.length)) yield;
   }
   const sorted = yield* sortInSteps(found, (left, right) => right.createRevision - left.createRevision);
