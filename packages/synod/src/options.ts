@@ -9,6 +9,7 @@ import {
   type Optional,
   parseInteger,
   parseKnown,
+  parseText,
   parseTimeout,
   timerDelayMsMax,
 } from '@synod/core/toolkit';
@@ -22,7 +23,7 @@ const callOptionNames = ['timeoutMs', 'signal', 'key'];
 
 /** Checks an idempotency key. */
 function parseKey(key: unknown): string {
-  if (typeof key === 'string' && key !== '' && key.length <= keyLengthMax) return key;
+  if (typeof key === 'string' && key !== '' && key.length <= keyLengthMax) return parseText(key, 'key');
   throw new InvalidArgumentError(
     `key is ${describeValue(key)}: it must be a string of 1 to ${keyLengthMax} characters`,
   );

@@ -177,7 +177,7 @@ const scalar = fc.oneof(
   fc.integer(),
   fc.bigInt(),
   fc.boolean(),
-  fc.constantFrom(null, undefined, '\uD800', '\uFEFF', '_\uFEFF', -0, 2 ** 53, -(2 ** 31), 2 ** 32),
+  fc.constantFrom(null, undefined, '\uFEFF', '_\uFEFF', -0, 2 ** 53, -(2 ** 31), 2 ** 32),
 );
 const names = fc.string().filter((name) => name !== '__proto__');
 const { value: plainData } = fc.letrec((tie) => ({
@@ -197,7 +197,8 @@ const { value: plainData } = fc.letrec((tie) => ({
 function withDifference(value: unknown, other: unknown, random: Random): unknown {
   if (typeof value === 'string' || value instanceof Uint8Array) {
     const at = random.integer(0, value.length + 1);
-    if (typeof value === 'string') return `${value.slice(0, at)}a${value.slice(at + 1)}`;
+    if (typeof value === 'string')
+      return [...[...value].slice(0, at), 'a', ...[...value].slice(at + 1)].join('');
     return value.map((byte, position) => (position === at ? byte ^ 128 : byte));
   }
   if (!isContainer(value)) return random.chance(0.5) ? other : String(value);
