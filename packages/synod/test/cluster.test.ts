@@ -137,6 +137,24 @@ describe('a call', () => {
     expect(totals).toEqual([1, 1, 1]);
   });
 
+  it('with a used key and another input fails, whatever the schema adds to the input', async () => {
+    let ids = 0;
+    const validate = (sum: unknown) => ({ value: { sum, id: ++ids } });
+    const till = machine({
+      initial: {},
+      commands: { pay: (_state, order: number | object) => order },
+      schemas: { pay: { '~standard': { version: 1, vendor: 'test', validate } } },
+    });
+    await using cluster = await openCluster(till);
+    for (const { commands } of cluster.nodes) {
+      expect(await commands.pay(10, { key: 'order' })).toEqual({ sum: 10, id: 1 });
+      await expect(commands.pay(500, { key: 'order' })).rejects.toMatchObject({
+        code: 'KEY_REUSED',
+        effect: 'none',
+      });
+    }
+  });
+
   it('without a majority ends in time, and says whether it may take effect', async () => {
     await using cluster = await openCluster(counter);
     const leader = await untilLeader(cluster);
