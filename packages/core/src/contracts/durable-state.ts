@@ -13,6 +13,8 @@ export interface DurableStateOptions {
   readonly sharesBytes?: boolean | undefined;
 }
 
+const emptyState: RecoveredState = { discarded: logStart, entries: [] };
+
 /**
  * The durable state of one node, in memory. A storage that appends each write to a file can recover by applying the
  * writes to this class in order.
@@ -40,10 +42,7 @@ export class DurableState {
   #identity: LogIdentity | undefined;
 
   /** @param from - The state to continue from. Default: that of an empty storage. */
-  constructor(
-    from: RecoveredState = { discarded: logStart, entries: [] },
-    options: DurableStateOptions = {},
-  ) {
+  constructor(from: RecoveredState = emptyState, options: DurableStateOptions = {}) {
     const { sharesBytes = false } = parseKnown(options, 'options', ['sharesBytes']);
     this.#copy = parseChoice(sharesBytes, 'sharesBytes', [true, false]) ? (entries) => entries : copyEntries;
     this.snapshot = parseObject(from, 'from').snapshot;
