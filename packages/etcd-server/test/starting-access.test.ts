@@ -1,38 +1,13 @@
 /** A node that has just started must not serve its keys before it knows the users of its cluster. */
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { memoryPlatform } from '@synod/node';
-import { parseSettings } from '@synod/node/internal';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { mayEnableAuth } from '../src/auth/accounts.js';
-import { ClientPort } from '../src/host/client-port.js';
-import { StoreHost } from '../src/host/store-host.js';
-import { StoreObserver } from '../src/host/store-observer.js';
 import { jsonClient } from './support/clients.js';
-
-type Engine = 'raft' | 'paxos';
+import { type Engine, startProgramNode as start } from './support/program-node.js';
 
 const key = btoa('secret');
 const staleRead = '/v1/kv/secret?consistency=stale';
 const unavailable = expect.toBeOneOf([503, 504]);
-
-/** Starts a node of the cluster that n1 founds, with the port of `synod node`. */
-async function start(id: string, engine: Engine, network: MemoryNetwork, storage: MemoryNodeStorage) {
-  const settings = parseSettings({ engine, bcryptCost: 4 }, 'store');
-  const observer = new StoreObserver({ id, cluster: 'test', program: 'node' });
-  const addresses = [{ host: '127.0.0.1', port: 0 }] as const;
-  const port = new ClientPort(id, settings, { addresses, security: {} }, observer);
-  const host = new StoreHost({ id, settings, observer, port });
-  onTestFinished(() => host.close());
-  await port.listen();
-  const store = await host.open({ platform: memoryPlatform(id, network, storage), founders: ['n1'] });
-  const [endpoint = ''] = port.urls;
-  const statusOf = async (path: string, login: Record<string, string> = {}) => {
-    const response = await fetch(endpoint + path, { headers: { 'synod-timeout-ms': '20', ...login } });
-    await response.body?.cancel();
-    return response.status;
-  };
-  return { ...store, host, endpoint, statusOf };
-}
 
 /** Starts n1 with a key and the user root. Authentication is still disabled. */
 async function cluster(engine: Engine) {

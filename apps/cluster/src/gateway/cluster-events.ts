@@ -27,8 +27,8 @@ const idleTimeoutMs = 40_000;
 
 /**
  * Streams the events of the gateway and of all nodes to a client, normally from the feed `shared`. While etcd's
- * authentication is enabled, `shared` lacks the nodes' events, because the gateway has no login. In that case, each
- * client that sends credentials gets its own streams from the nodes, which check those credentials.
+ * authentication is enabled, a client gets only the gateway's events from `shared`, which may still hold earlier events
+ * of the nodes. A client that sends credentials also gets its own streams from the nodes, which check them.
  */
 export function streamClusterEvents(
   directory: NodeDirectory,
@@ -37,7 +37,7 @@ export function streamClusterEvents(
   outgoing: ServerResponse,
 ): void {
   const hasCredentials = 'grpc-metadata-token' in request.headers || 'authorization' in request.headers;
-  if (!hasCredentials || !directory.nodes().some(({ status }) => status?.needsLogin))
+  if (!directory.nodes().some(({ status }) => status?.needsLogin))
     return streamEvents(shared, request, outgoing);
   const own = new EventFeed(Date.now());
   const { readersMax } = eventStreamLimits;
@@ -48,7 +48,8 @@ export function streamClusterEvents(
   const copy = ({ node, timeMs, event }: EventDocument) =>
     node === 'gateway' && own.publish({ node, timeMs, event });
   const { 'last-event-id': _, ...headers } = withoutLocal(request.headers);
-  outgoing.once('close', shared.follow(copy)).once('close', followNodes(directory, own, headers));
+  outgoing.once('close', shared.follow(copy));
+  if (hasCredentials) outgoing.once('close', followNodes(directory, own, headers));
 }
 
 /**

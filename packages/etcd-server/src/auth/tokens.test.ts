@@ -29,7 +29,7 @@ describe.each([
     tokens.verify(token);
     // The second check uses the caches.
     tokens.verify(token);
-    return tokens.userOf(token, accounts);
+    return tokens.find(token, accounts)?.user;
   };
 
   it('is accepted at once', async () => {

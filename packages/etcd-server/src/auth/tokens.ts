@@ -43,7 +43,7 @@ interface OwnKey extends TokenKey {
 }
 
 /** A token with a valid signature. */
-interface Verified {
+export interface Verified {
   readonly user: string;
   readonly keyId: unknown;
   /** A digest that changes with the user's password. Absent in tokens that another service has signed. */
@@ -102,7 +102,7 @@ export class Tokens {
       .sign(signing);
   }
 
-  /** Verifies the signature of a token, and caches a valid token for {@link userOf}. */
+  /** Verifies the signature of a token, and caches a valid token for {@link find}. */
   verify(token: string): void {
     if (this.#verified.has(token)) return;
     const { kid, username, stamp, nbf = 0, exp = Number.POSITIVE_INFINITY } = this.#claimsOf(token);
@@ -122,20 +122,25 @@ export class Tokens {
     }
   }
 
-  /** Returns the user of a token that was verified and is still valid. */
-  userOf(token: string, accounts: Accounts): string | undefined {
+  /** Returns the claims of a token that was verified and is still valid. */
+  find(token: string, accounts: Accounts): Verified | undefined {
     const verified = this.#verified.get(token);
     if (verified === undefined || verified.expiresMs <= performance.now()) return undefined;
-    const { user, keyId, stamp, validFor } = verified;
-    if (validFor !== accounts && stamp !== undefined) {
-      const key = this.#storedKey(keyId);
-      if (key === undefined || stamp !== this.#stampOf(key.id, accounts.users.get(user))) return undefined;
-    }
-    verified.validFor = accounts;
+    if (this.isWithdrawn(verified, accounts)) return undefined;
     if (this.#configuredKeys === undefined) verified.expiresMs = performance.now() + this.#ttlSeconds * 1000;
     this.#verified.delete(token);
     this.#verified.set(token, verified);
-    return user;
+    return verified;
+  }
+
+  /** Returns whether a change of the accounts has made a token invalid. Its expiry does not count. */
+  isWithdrawn(verified: Verified, accounts: Accounts): boolean {
+    const { user, keyId, stamp, validFor } = verified;
+    if (validFor === accounts || stamp === undefined) return false;
+    const key = this.#storedKey(keyId);
+    if (key === undefined || stamp !== this.#stampOf(key.id, accounts.users.get(user))) return true;
+    verified.validFor = accounts;
+    return false;
   }
 
   /** Returns the claims of a token and the id of its key, or nothing if the token is malformed or not signed. */

@@ -20,11 +20,11 @@ import { ClientProtocols, type ClientProtocolsOptions } from '../wire/client-pro
 import type { Callers } from '../wire/server-call.js';
 import { callersOf } from './callers.js';
 import { directoryIdOf, directoryPath } from './port-owner.js';
-import { callOf, RootLogin, throwAsRestError } from './root-login.js';
+import { callOf, type LoginOptions, RootLogin, throwAsRestError } from './root-login.js';
 import type { StoreObserver } from './store-observer.js';
 
 /** Options of a {@link ClientPort}. */
-export interface ClientPortOptions {
+export interface ClientPortOptions extends LoginOptions {
   /** Addresses for clients. */
   readonly addresses: readonly [ListenAddress, ...ListenAddress[]];
   /** Separate addresses for HTTP/1.1. If there are any, `addresses` serve only gRPC. */
@@ -32,8 +32,6 @@ export interface ClientPortOptions {
   /** Addresses that serve only `/metrics`, `/health`, `/livez` and `/readyz`. */
   readonly metrics?: readonly ListenAddress[] | undefined;
   readonly security: ClientPortSecurity;
-  /** Whether the node must catch up after each start before REST routes serve its keys or log. Default `false`. */
-  readonly catchesUpFirst?: boolean | undefined;
   /** Data directory of an embedded node. The port serves the directory's id, so other processes can recognize it. */
   readonly directory?: string | undefined;
   /** Routes in addition to the built-in ones for etcd's API, keys and operators. */
@@ -95,7 +93,7 @@ export class ClientPort {
     this.#id = id;
     this.#options = options;
     this.budget = nodeConnections(Math.max(peers, peersMin), undefined, settings.connectionsMax);
-    this.login = new RootLogin(id, options.catchesUpFirst ?? false);
+    this.login = new RootLogin(id, options);
     const routes = [
       ...(settings.servesJson ? this.#jsonRoutes() : []),
       ...probeRoutes(() => this.#opened().server.backend),

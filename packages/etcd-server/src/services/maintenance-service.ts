@@ -1,7 +1,8 @@
 /** The service `Maintenance`: status, alarms, hashes, snapshots, leadership transfer and downgrade. */
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/internal/wire';
 import { anyUser, rootOnly } from '../auth/access-control.js';
-import { etcdError } from '../errors.js';
+import type { OpenCall } from '../auth/open-calls.js';
+import { accessWithdrawn, etcdError } from '../errors.js';
 import { encodeControl, type KvStateMachine } from '../kv/index.js';
 import { isAtLeast } from '../settings.js';
 import { createEtcdSnapshot } from '../snapshot/etcd-snapshot.js';
@@ -48,11 +49,12 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
         hashRevision: revision > 0 ? revision : machine.revision,
       };
     },
-    Snapshot: snapshotHandler(machine, (call) => backend.beforeRead(call, rootOnly, true)),
+    Snapshot: snapshotHandler(machine, (call) => backend.beforeRead(call, rootOnly, true), (call, end) => backend.openCalls.follow(call, rootOnly, end)),
     Downgrade: (request, call) => downgrade(backend, request, call),
     async MoveLeader({ targetID }, call) {
       await access.authorize(call, rootOnly);
       if (!node.isLeader) throw etcdError('notLeader');
+      await backend.beforeRead(call, rootOnly);
       const target = node.status().engine.membership.members.find(({ id }) => members.idOf(id) === targetID);
       if (target?.role !== 'voter') throw etcdError('badLeaderTransferee');
       if (target.id !== node.id && (await node.transferLeadership(target.id)) !== target.id)
@@ -125,14 +127,21 @@ const blobBytes = 32 * 1024;
 const snapshotsMax = 4;
 const stallMs = 60_000;
 
-/** Returns the handler of `Snapshot`. `authorize` rejects if the caller may not read all data. */
+/**
+ * Returns the handler of `Snapshot`.
+ *
+ * @param authorize - Rejects if the caller may not read all data.
+ * @param follow - Calls `end` if the caller loses that right.
+ */
 export function snapshotHandler(
   machine: KvStateMachine,
   authorize: (call: Call) => unknown,
+  follow?: (call: Call, end: () => void) => OpenCall,
 ): EtcdServices['Maintenance']['Snapshot'] {
   const running = new Set<Call>();
   return (sink, call) => {
     let resume = (): void => {};
+    let access: OpenCall | undefined;
     const drained = async (): Promise<void> => {
       call.signal.throwIfAborted();
       const stalled = () =>
@@ -150,9 +159,11 @@ export function snapshotHandler(
         if (running.size >= snapshotsMax)
           throw new RpcError(status.resourceExhausted, 'etcdserver: too many requests');
         running.add(call);
+        access = follow?.(call, () => sink.end(accessWithdrawn));
         const { bytes, chunks } = await createEtcdSnapshot(machine, call.signal);
         let remainingBytes = bytes;
         for await (const chunk of chunks) {
+          if (access?.isAllowed() === false) return;
           for (let offset = 0; offset < chunk.length; offset += blobBytes) {
             const blob = chunk.subarray(offset, offset + blobBytes);
             remainingBytes = Math.max(0, remainingBytes - blob.length);
@@ -164,6 +175,7 @@ export function snapshotHandler(
       onDrain: () => resume(),
       onClose() {
         running.delete(call);
+        access?.release();
         resume();
       },
     };

@@ -94,7 +94,7 @@ export class Reads {
   /** Number of barriers that were confirmed, and that the state machine has reached. */
   completedBarriers = 0;
   /** The local state contains everything that was committed up to this time. */
-  #freshMs = Number.NEGATIVE_INFINITY;
+  freshMs = Number.NEGATIVE_INFINITY;
   readonly counts = { reads: 0, readBarriers: 0, boundedReadsLocal: 0 };
 
   constructor(limits: Limits, tickMs: number, clock: Clock) {
@@ -142,7 +142,7 @@ export class Reads {
       const reason = `stalenessMsMax is ${stalenessMsMax}: it must be a number of milliseconds, 0 or greater`;
       return Promise.reject(new InvalidArgumentError(reason));
     }
-    const stalenessMs = this.#clock.now() - this.#freshMs;
+    const stalenessMs = this.#clock.now() - this.freshMs;
     if (!state.isReadable || stalenessMs > stalenessMsMax)
       return this.read(
         () => ({ value: answerOf(parseFunction(query, 'query')), stalenessMs: 0, appliedIndex: state.index }),
@@ -204,7 +204,7 @@ export class Reads {
       if (!isReady) continue;
       this.#barriers.delete(context);
       this.completedBarriers++;
-      if (askedMs > this.#freshMs) this.#freshMs = askedMs;
+      if (askedMs > this.freshMs) this.freshMs = askedMs;
       for (const read of reads) this.#calls.take(read)?.answer();
     }
   }
