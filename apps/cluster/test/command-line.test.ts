@@ -22,6 +22,21 @@ async function portOption(): Promise<readonly string[]> {
   return ['--port', String(await reservePorts(60))];
 }
 
+it.runIf(process.platform === 'linux').each([
+  ['get key --endpoint URL --user root:hunter2'],
+  ['get key --endpoint URL --user=root:hunter2'],
+  ['restore URL --data DATA --etcd-user root:hunter2'],
+])('synod %s removes the password from the list of processes', async (line) => {
+  const server = net.createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as net.AddressInfo).port}`;
+  const data = path.join(await temporaryDirectory('restored'), 'data');
+  const command = new Program(line.replace('URL', url).replace('DATA', data).split(' '));
+  await once(server, 'connection');
+  expect(await fs.readFile(`/proc/${command.pid}/cmdline`, 'utf8')).toMatch(/^synod \w+\0*$/);
+});
+
 describe('synod demo --bare', () => {
   it.each(['SIGINT', 'SIGTERM'] as const)('stops all nodes on %s and exits with code 0', async (signal) => {
     const cluster = await ClusterProcess.start();

@@ -210,6 +210,19 @@ it('a user who is unknown or was created without a password cannot log in', asyn
   }
 });
 
+it('an empty password never logs in, not even for a diagnosis', async () => {
+  const { endpoint, callers } = await open('node');
+  const root = jsonClient({ endpoint }, callers.root);
+  await root('auth/user/add', { name: 'script', password: '' });
+  await root('auth/user/grant', { user: 'script', role: 'root' });
+  for (const password of ['', '\0', `${'\0'.repeat(72)}x`]) {
+    const { message } = await root('auth/authenticate', { name: 'script', password });
+    expect(String(message)).toContain('authentication failed');
+    const headers = { ...callers.token, 'grpc-metadata-token': `Basic ${btoa(`script:${password}`)}` };
+    expect(await (await fetch(`${endpoint}/v1/explain`, { headers })).text()).toContain('UNAUTHORIZED');
+  }
+});
+
 it('a transaction needs the rights to each of its leases, and a lock those to all keys of its name', async () => {
   const { endpoint, callers } = await open('node');
   const root = jsonClient({ endpoint }, callers.root);

@@ -1,7 +1,8 @@
 /** What handlers may do, in `play`, `simulate` and a cluster. */
 import { randomUUID } from 'node:crypto';
-import { expect, it } from 'vitest';
-import { type HandlerContext, type LogLine, machine, type Result } from '../src/index.js';
+import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
+import { expect, it, onTestFinished } from 'vitest';
+import { type HandlerContext, type LogLine, machine, open, type Result } from '../src/index.js';
 import { openCluster, play, simulate } from '../src/testing.js';
 
 const running = (use: (state: object, context: HandlerContext) => Result) =>
@@ -15,6 +16,19 @@ it('clocks, random numbers, the locale and outer variables leave the replicas eq
   let runs = 0;
   const ordinary = running(() => [new Date().toLocaleString(), Math.random(), randomUUID(), runs++]);
   expect((await simulate(ordinary, options)).answered).toBeGreaterThan(0);
+});
+
+it('random() differs between real nodes, and repeats in play', async () => {
+  onTestFinished(cleanUp);
+  const drawing = running((_, { random }) => random());
+  const draw = async () => {
+    await using node = await open({ machine: drawing, id: 'n1', directory: await temporaryDirectory('random') });
+    return await node.commands.run(undefined);
+  };
+  const drawn = [await draw(), await draw()];
+  expect(drawn[0]).not.toBe(drawn[1]);
+  for (const each of drawn) expect(Math.floor(Number(each))).toBe(0);
+  expect(play(drawing).commands.run(undefined)).toBe(play(drawing).commands.run(undefined));
 });
 
 it('the check of a simulation can return a boolean or throw', async () => {

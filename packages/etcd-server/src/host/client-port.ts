@@ -115,7 +115,7 @@ export class ClientPort {
     this.#metrics = new HttpServer(
       routes.filter(({ path }) => etcdMetricsPaths.test(path)),
       { connectionsMax: metricsConnectionsMax },
-      security,
+      { ...security, servesKeys: false },
     );
     const backend = () => {
       const opened = this.#store?.server.backend;

@@ -113,6 +113,10 @@ test('has metrics for each schedule, and beyond 1,000 for those with a problem',
   ];
   await expect.poll(series, patience).toEqual([...problems, ...others].sort());
   expect(monitor.scheduleMetrics(0).synod_schedule_paused).toHaveLength(5);
+  expect(monitor.scheduleMetrics(100_000, false)).toEqual({
+    synod_schedule_overdue_seconds: [['', 60]],
+    synod_schedule_failing: [['', true]],
+  });
 
   const keys = Array.from({ length: 1_000 }, (_, at) => `synod/schedules/${at}`);
   await write({ success: keys.map((key) => ({ type: 'put', key, value: recordDueAt(1e6) })) });

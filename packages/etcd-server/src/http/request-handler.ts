@@ -53,7 +53,7 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
   const { path: givenPath, token = [] } = parseKnown(options, 'options', ['path', 'token']);
   const node = parseFunctions(observer, 'observer', ['attached']).attached();
   const base = parsePath(givenPath ?? new URL(node.urlsOf(node.id).client ?? 'http://host').pathname);
-  const access = new ClientAccess({ operatorTokens: parseTokens(token, 'token') });
+  const access = new ClientAccess({ operatorTokens: parseTokens(token, 'token'), servesKeys: false });
   const budget = { bodyBytesMax, freeBytes: bodiesBytesMax };
   // The observer of a store also has routes for its keys.
   const store: NodeObserver & { keyRoutes?(): readonly HttpRoute[] } = observer;
@@ -67,6 +67,7 @@ export function createRequestHandler(observer: NodeObserver, options: HandlerOpt
       const found = findRoute(routes, incoming, target);
       request = new HttpRequest(outgoing, found, budget);
       access.check(request, found.route.access);
+      request.credentials = access.credentialsOf(request);
       await new Promise<void>((resolve) => runInOrder(outgoing, resolve));
       if (found.route.access === 'monitor') await anonymousTurn(outgoing);
       const reply = await found.route.handler(request, outgoing);

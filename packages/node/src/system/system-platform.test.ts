@@ -293,3 +293,17 @@ it('adds no node by its own request if joining needs a prior addition', async ()
   await expect(start('n2', {}, { join: address })).rejects.toThrow('member add');
   expect(await node.members.list()).toHaveLength(1);
 });
+
+it('lets the holder of a certificate join only with a token or after its addition', async () => {
+  const authority = createAuthority({ name: 'test', days: 1 });
+  const tlsOf = (id: string) => ({ ...issueCertificate(authority, { dnsNames: [id], days: 1 }), ca: authority.cert });
+  const { node, address } = await start('n1', { tls: tlsOf('n1') });
+  await expect(start('gateway', { tls: tlsOf('gateway') }, { join: address })).rejects.toThrow('member add');
+  expect(await node.members.list()).toHaveLength(1);
+  const port = await reservePorts();
+  await node.members.add('n2', `wss://127.0.0.1:${port}`);
+  await start('n2', { tls: tlsOf('n2'), listen: { port } }, { join: address });
+
+  const withToken = await start('n1', { tls: tlsOf('n1'), token });
+  await start('n2', { tls: tlsOf('n2'), token }, { join: withToken.address });
+});
