@@ -123,12 +123,13 @@ export class ClientPort {
       // sees authentication enabled checks logins at once, without waiting to catch up.
       return opened && (opened.access.accounts.isEnabled || !this.login.isStarting) ? opened : undefined;
     };
-    this.#callers = callersOf(this.web.anonymous, backend);
-    const access = security.tokens && new ClientAccess(security);
+    const access = new ClientAccess(security);
+    const { isUntrusted } = access;
+    this.#callers = callersOf(this.web.anonymous, backend, isUntrusted);
     const authorize = ({ authorization }: { authorization?: string | undefined }, socket: Socket): void => {
       traffic?.request(socket.remoteAddress);
       try {
-        access?.checkToken(authorization);
+        access.checkToken(authorization);
       } catch (error) {
         traffic?.refusal('UNAUTHORIZED', socket.remoteAddress, () => describeThrown(error));
         throw new RpcError(status.unauthenticated, describeThrown(error));
@@ -141,8 +142,9 @@ export class ClientPort {
       messageBytesMax,
       streamsMax: settings.streamsMax,
       authorize,
+      isUntrusted,
       needsToken: Boolean(security.tokens?.length),
-      callers: { grpc: callersOf(this.#grpc.anonymous, backend), json: this.#callers },
+      callers: { grpc: callersOf(this.#grpc.anonymous, backend, isUntrusted), json: this.#callers },
       onActivity: this.#grpc.markBusy,
       onRefusal: observer?.callers.failed,
       onCall: observer?.calls.onCall,
@@ -175,6 +177,11 @@ export class ClientPort {
     }
     for (const address of http) await this.web.listen(address);
     for (const address of metrics) await this.#metrics.listen(address);
+  }
+
+  /** Whether the port refuses clients on other machines that have no credentials. */
+  get distrustsRemote(): boolean {
+    return this.#options.security.distrustsRemote === true;
   }
 
   /** Returns the URL of the first address for other machines. A wildcard is replaced by the host of the node's peer URL. */

@@ -15,7 +15,7 @@ import { type Callers, type CallHost, type CallListeners, type Route, serverStop
 import { healthService, reflectionService } from './standard-services.js';
 
 /** Options of {@link ClientProtocols}. */
-export interface ClientProtocolsOptions extends Http2Options, CallListeners {
+export interface ClientProtocolsOptions extends Http2Options, CallListeners, Pick<CallHost, 'isUntrusted'> {
   /** Authenticates the clients of each protocol. Default: all clients count as authenticated. */
   readonly callers?: { readonly grpc: Callers; readonly json: Callers } | undefined;
   /** The handlers. */
@@ -63,6 +63,7 @@ export class ClientProtocols {
         responses: new BufferBudget(memoryShare(1 / 64, 16 * mebibyte)),
       },
       streams: new Set(),
+      isUntrusted: options.isUntrusted,
       onCall: options.onCall,
       onStreamed: options.onStreamed,
       traffic: this.traffic,

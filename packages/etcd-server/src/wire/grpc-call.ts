@@ -26,18 +26,20 @@ const errorBytesMax = 2048;
 export class GrpcCall extends ServerCall {
   readonly address: string | undefined;
   readonly commonName: string | undefined;
+  readonly isUntrusted: boolean | undefined;
   readonly #stream: Http2Stream;
 
   constructor(
     host: CallHost,
     route: Route,
     stream: Http2Stream,
-    client: Pick<Call, 'address' | 'commonName'>,
+    client: Pick<Call, 'address' | 'commonName' | 'isUntrusted'>,
   ) {
     super(host, route, stream);
     this.#stream = stream;
     this.address = client.address;
     this.commonName = client.commonName;
+    this.isUntrusted = client.isUntrusted;
   }
 
   metadata(name: string): string | undefined {

@@ -49,6 +49,7 @@ interface Connection {
   readonly session: Http2Session;
   readonly address: string | undefined;
   readonly commonName: string | undefined;
+  readonly isUntrusted: boolean | undefined;
   /** Estimated memory of the open streams, without those that began while the connection was anonymous. */
   bytes: number;
   streams: number;
@@ -93,6 +94,7 @@ export class Http2Server {
       session,
       address: socket.remoteAddress,
       commonName: commonNameOf(socket),
+      isUntrusted: this.#host.isUntrusted?.(socket),
       bytes: 0,
       streams: 0,
       onIdle: undefined,

@@ -87,6 +87,8 @@ export interface CallHost extends CallListeners, CallBudgets {
   readonly anonymous: CallBudgets;
   /** Why authentication failed, for an anonymous call. The call gets this error if, for example, it is too large. */
   readonly refusal?: RpcError;
+  /** Returns {@link Call.isUntrusted} for the calls of a connection. */
+  readonly isUntrusted?: ((socket: Socket) => boolean) | undefined;
   /** The streaming calls in progress. */
   readonly streams: Set<ServerCall>;
   readonly traffic: { receivedBytes: number; sentBytes: number };
