@@ -22,11 +22,13 @@ async function portOption(): Promise<readonly string[]> {
   return ['--port', String(await reservePorts(60))];
 }
 
-it.runIf(process.platform === 'linux').each([
-  ['get key --endpoint URL --user root:hunter2'],
-  ['get key --endpoint URL --user=root:hunter2'],
-  ['restore URL --data DATA --etcd-user root:hunter2'],
-])('synod %s removes the password from the list of processes', async (line) => {
+it
+  .runIf(process.platform === 'linux')
+  .each([
+    ['get key --endpoint URL --user root:hunter2'],
+    ['get key --endpoint URL --user=root:hunter2'],
+    ['restore URL --data DATA --etcd-user root:hunter2'],
+  ])('synod %s removes the password from the list of processes', async (line) => {
   const server = net.createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');

@@ -4,9 +4,9 @@ import { createServer, get, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
+import { connect } from '@synod/etcd-client';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { connect } from '@synod/etcd-client';
 import { embed } from '../src/index.js';
 import { jsonClient } from './support/clients.js';
 import { startProgramNode } from './support/program-node.js';
@@ -17,7 +17,9 @@ const name = 'remind-alice';
 const [token, operatorToken] = ['the-token-of-all-clients', 'the-token-of-the-operators'];
 
 async function namesSchedule(url: string, headers: Record<string, string> = {}): Promise<boolean> {
-  const response: IncomingMessage = (await once(get(`${url}/metrics`, { headers, agent: false }), 'response'))[0];
+  const response: IncomingMessage = (
+    await once(get(`${url}/metrics`, { headers, agent: false }), 'response')
+  )[0];
   const metrics = await text(response);
   expect(metrics, 'the alerts need a series').toMatch(/^synod_schedule_failing\b/m);
   return metrics.includes(name);
@@ -27,7 +29,9 @@ it('in the program', async () => {
   const network = new MemoryNetwork({ cluster: 'test', defer: setImmediate });
   const port = await reservePorts();
   const storage = new MemoryNodeStorage('1'.repeat(32));
-  const node = await startProgramNode('n1', 'raft', network, storage, { metrics: [{ host: '127.0.0.1', port }] });
+  const node = await startProgramNode('n1', 'raft', network, storage, {
+    metrics: [{ host: '127.0.0.1', port }],
+  });
   const { endpoint } = node;
   const client = connect(endpoint);
   await client.schedule(name, '0 3 1 1 *', () => {});
@@ -62,6 +66,10 @@ it('in an application', async () => {
     await namesSchedule(url, { authorization: `Bearer ${operatorToken}` }),
   ];
   expect(await accepted(store.endpoint)).toEqual([false, true, true]);
-  expect(await accepted(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)).toEqual([false, false, true]);
+  expect(await accepted(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)).toEqual([
+    false,
+    false,
+    true,
+  ]);
   expect(await store.metrics()).toContain(name);
 });

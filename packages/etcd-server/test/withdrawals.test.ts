@@ -21,7 +21,9 @@ async function cluster(engine: Engine = 'raft', role?: string) {
   const network = new MemoryNetwork({ cluster: 'test', defer: setImmediate });
   const start = (id: string, storage: MemoryNodeStorage) =>
     startProgramNode(id, engine, network, storage, { founders });
-  const nodes = await Promise.all(founders.map((id) => start(id, new MemoryNodeStorage(id.slice(1).repeat(32)))));
+  const nodes = await Promise.all(
+    founders.map((id) => start(id, new MemoryNodeStorage(id.slice(1).repeat(32)))),
+  );
   await Promise.all(nodes.map(({ server }) => server.ready()));
   nodes.sort((left, right) => Number(right.node.isLeader) - Number(left.node.isLeader));
   const [leader = expect.fail(), follower = expect.fail(), last = expect.fail()] = nodes;
@@ -106,7 +108,9 @@ it.each(withdrawals)('%s ends each kind of stream on each node', async (_, role,
   let admin = isEnabling ? call : checked(leader, await logIn('root'));
   const openOnAll = async (name: string) => {
     const login = isEnabling ? {} : await logIn(name);
-    return await Promise.all(nodes.map((node) => openStreams(node, login, name + node.id, admin, role === 'root')));
+    return await Promise.all(
+      nodes.map((node) => openStreams(node, login, name + node.id, admin, role === 'root')),
+    );
   };
   const withdrawn = await openOnAll('user');
   const kept = isEnabling ? [] : await openOnAll('kept');
@@ -168,7 +172,9 @@ it('a stream outlasts the expiry of its token, but not a later withdrawal', asyn
   await expect.poll(() => watch.text).toContain('created');
   const { tokens } = leader.server.backend.access;
   const find = tokens.find.bind(tokens);
-  vi.spyOn(tokens, 'find').mockImplementation((...given) => (find(...given)?.user === 'user' ? undefined : find(...given)));
+  vi.spyOn(tokens, 'find').mockImplementation((...given) =>
+    find(...given)?.user === 'user' ? undefined : find(...given),
+  );
   const admin = checked(leader, await logIn('root'));
   await admin('auth/user/delete', { name: 'kept' });
   await admin('kv/put', { key, value: btoa(secret) });
@@ -204,7 +210,12 @@ describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
     const restarted = await start(last.id, storage);
     for (const path of [staleRead, '/v1/log', '/v1/events', '/v1/members', '/v1/explain', '/v1/may-stop'])
       expect(await restarted.statusOf(path), path).toBeOneOf([503, 504]);
-    for (const path of ['maintenance/status', 'maintenance/hash', 'maintenance/defragment', 'cluster/member/list'])
+    for (const path of [
+      'maintenance/status',
+      'maintenance/hash',
+      'maintenance/defragment',
+      'cluster/member/list',
+    ])
       expect(await jsonClient(restarted, { 'grpc-timeout': '20m' })(path), path).not.toHaveProperty('header');
     for (const path of ['/livez', '/health?serializable=true', '/v1/status'])
       expect(await restarted.statusOf(path), path).toBe(200);
@@ -224,30 +235,37 @@ it('`auth enable` says that authentication is on if a member fails to confirm it
   await expect.poll(() => last.storage.incarnations.marks?.has(authMark)).toBe(false);
 });
 
-it.each([true, false])('a minute without a leader ends local reads (authentication: %s)', async (isEnabled) => {
-  const { network, last, call, logIn, cutOff } = await cluster();
-  if (isEnabled) await call('auth/enable');
-  const login = isEnabled ? await logIn('root') : {};
-  await last.node.barrier();
-  cutOff();
-  await expect.poll(() => last.node.leader).toBeUndefined();
-  const ask = jsonClient(last, login);
-  const served = async () => [
-    'kvs' in (await ask('kv/range', { key, serializable: true })),
-    ...(await Promise.all([staleRead, '/v1/log', '/v1/jobs'].map(async (path) => (await last.statusOf(path, login)) === 200))),
-  ];
-  expect(await served()).toEqual([true, true, true, true]);
-  const age = vi.spyOn(last.node, 'freshMs', 'get').mockReturnValue(last.node.freshMs - 60_000);
-  expect(await served()).toEqual(Array(4).fill(!isEnabled));
-  for (const path of ['/livez', '/health?serializable=true', '/v1/status'])
-    expect(await last.statusOf(path, login), path).toBe(200);
-  if (!isEnabled) return;
-  expect(await ask('watch', { create_request: { key } })).toMatchObject({ message: 'etcdserver: no leader' });
-  expect(await ask('lease/keepalive', { ID: 1 })).toMatchObject({ message: 'etcdserver: no leader' });
-  age.mockRestore();
-  network.heal();
-  await expect.poll(served).toEqual([true, true, true, true]);
-});
+it.each([true, false])(
+  'a minute without a leader ends local reads (authentication: %s)',
+  async (isEnabled) => {
+    const { network, last, call, logIn, cutOff } = await cluster();
+    if (isEnabled) await call('auth/enable');
+    const login = isEnabled ? await logIn('root') : {};
+    await last.node.barrier();
+    cutOff();
+    await expect.poll(() => last.node.leader).toBeUndefined();
+    const ask = jsonClient(last, login);
+    const served = async () => [
+      'kvs' in (await ask('kv/range', { key, serializable: true })),
+      ...(await Promise.all(
+        [staleRead, '/v1/log', '/v1/jobs'].map(async (path) => (await last.statusOf(path, login)) === 200),
+      )),
+    ];
+    expect(await served()).toEqual([true, true, true, true]);
+    const age = vi.spyOn(last.node, 'freshMs', 'get').mockReturnValue(last.node.freshMs - 60_000);
+    expect(await served()).toEqual(Array(4).fill(!isEnabled));
+    for (const path of ['/livez', '/health?serializable=true', '/v1/status'])
+      expect(await last.statusOf(path, login), path).toBe(200);
+    if (!isEnabled) return;
+    expect(await ask('watch', { create_request: { key } })).toMatchObject({
+      message: 'etcdserver: no leader',
+    });
+    expect(await ask('lease/keepalive', { ID: 1 })).toMatchObject({ message: 'etcdserver: no leader' });
+    age.mockRestore();
+    network.heal();
+    await expect.poll(served).toEqual([true, true, true, true]);
+  },
+);
 
 it('a removed node serves no keys, because it would miss `auth enable`', async () => {
   const { leader, last } = await cluster();

@@ -22,7 +22,11 @@ it('random() differs between real nodes, and repeats in play', async () => {
   onTestFinished(cleanUp);
   const drawing = running((_, { random }) => random());
   const draw = async () => {
-    await using node = await open({ machine: drawing, id: 'n1', directory: await temporaryDirectory('random') });
+    await using node = await open({
+      machine: drawing,
+      id: 'n1',
+      directory: await temporaryDirectory('random'),
+    });
     return await node.commands.run(undefined);
   };
   const drawn = [await draw(), await draw()];

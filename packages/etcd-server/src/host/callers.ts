@@ -19,12 +19,21 @@ const barrierMs = 1000;
  * During that time, calls get the same limits as authenticated ones, but their connection stays in `anonymous`.
  * @param isUntrusted - Returns whether the client of a connection must log in even while authentication is disabled.
  */
-export function callersOf(anonymous: AnonymousConnections, backend: () => Backend | undefined, isUntrusted: (socket: Socket) => boolean): Callers {
+export function callersOf(
+  anonymous: AnonymousConnections,
+  backend: () => Backend | undefined,
+  isUntrusted: (socket: Socket) => boolean,
+): Callers {
   const identify = async (socket: Socket, credentials: Credentials): Promise<RpcError | undefined> => {
     const { access, kv } = backend() ?? {};
     if (access === undefined) return undefined;
     const metadata = (name: string) => credentials.metadata(name);
-    const caller = { metadata, commonName: credentials.commonName, isUntrusted: isUntrusted(socket), timeoutMs: barrierMs };
+    const caller = {
+      metadata,
+      commonName: credentials.commonName,
+      isUntrusted: isUntrusted(socket),
+      timeoutMs: barrierMs,
+    };
     const asksLeader = (metadata('token') ?? metadata('authorization')) && kv?.node.leader !== undefined;
     try {
       if (access.restricts(caller))

@@ -49,7 +49,11 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
         hashRevision: revision > 0 ? revision : machine.revision,
       };
     },
-    Snapshot: snapshotHandler(machine, (call) => backend.beforeRead(call, rootOnly, true), (call, end) => backend.openCalls.follow(call, rootOnly, end)),
+    Snapshot: snapshotHandler(
+      machine,
+      (call) => backend.beforeRead(call, rootOnly, true),
+      (call, end) => backend.openCalls.follow(call, rootOnly, end),
+    ),
     Downgrade: (request, call) => downgrade(backend, request, call),
     async MoveLeader({ targetID }, call) {
       await access.authorize(call, rootOnly);

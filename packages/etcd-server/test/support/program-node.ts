@@ -16,7 +16,10 @@ export async function startProgramNode(
   engine: Engine,
   network: MemoryNetwork,
   storage: MemoryNodeStorage,
-  { founders = ['n1'], ...options }: Partial<ClientPortOptions> & { readonly founders?: readonly string[] } = {},
+  {
+    founders = ['n1'],
+    ...options
+  }: Partial<ClientPortOptions> & { readonly founders?: readonly string[] } = {},
 ) {
   const settings = parseSettings({ engine, bcryptCost: 4 }, 'store');
   const observer = new StoreObserver({ id, cluster: 'test', program: 'node' });

@@ -296,7 +296,10 @@ it('adds no node by its own request if joining needs a prior addition', async ()
 
 it('lets the holder of a certificate join only with a token or after its addition', async () => {
   const authority = createAuthority({ name: 'test', days: 1 });
-  const tlsOf = (id: string) => ({ ...issueCertificate(authority, { dnsNames: [id], days: 1 }), ca: authority.cert });
+  const tlsOf = (id: string) => ({
+    ...issueCertificate(authority, { dnsNames: [id], days: 1 }),
+    ca: authority.cert,
+  });
   const { node, address } = await start('n1', { tls: tlsOf('n1') });
   await expect(start('gateway', { tls: tlsOf('gateway') }, { join: address })).rejects.toThrow('member add');
   expect(await node.members.list()).toHaveLength(1);
