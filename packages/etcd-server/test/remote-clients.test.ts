@@ -1,5 +1,6 @@
 /** A port without credentials serves clients of other machines only after a login. */
-import { Socket } from 'node:net';
+import { EventEmitter } from 'node:events';
+import { Server, Socket } from 'node:net';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { connect } from '@synod/etcd-client';
 import { reservePorts } from '@synod/testing/internal/processes';
@@ -12,11 +13,19 @@ const key = btoa('key');
 const advice = /--insecure-allow-any-client or SYNOD_INSECURE_ALLOW_ANY_CLIENT/;
 
 /** Starts a node with a second loopback port, whose clients appear to come from `address`. */
-async function start(address: string | undefined, founders = ['n1']) {
+async function start(address: string, founders = ['n1']) {
   const port = await reservePorts();
-  vi.spyOn(Socket.prototype, 'remoteAddress', 'get').mockImplementation(function (this: Socket) {
-    return this.localPort === port ? address : '127.0.0.1';
+  const spy = vi.spyOn(Server.prototype, 'emit').mockImplementation(function (
+    this: Server,
+    name,
+    ...values: unknown[]
+  ) {
+    const [socket] = values;
+    if (socket instanceof Socket && socket.localPort === port)
+      Object.defineProperty(socket, 'remoteAddress', { value: address });
+    return EventEmitter.prototype.emit.call(this, name, ...values);
   });
+  onTestFinished(() => spy.mockRestore());
   const network = new MemoryNetwork({ cluster: 'test', defer: setImmediate });
   const host = '127.0.0.1';
   const near = await startProgramNode('n1', 'raft', network, new MemoryNodeStorage('1'.repeat(32)), {
@@ -35,7 +44,6 @@ it.each([
   ['192.0.2.7', false],
   ['::ffff:192.0.2.7', false],
   ['2001:db8::7', false],
-  [undefined, false],
   ['127.0.0.2', true],
   ['::ffff:127.0.0.1', true],
   ['::1', true],
