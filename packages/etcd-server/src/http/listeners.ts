@@ -60,7 +60,8 @@ async function removeStaleSocket(path: string): Promise<void> {
   const stats = await fs.lstat(path).catch(() => undefined);
   if (stats?.isSocket() !== true) return;
   const probe = connect({ path });
-  await once(probe, 'connect').catch(() => fs.rm(path));
+  // `rm` would leave the socket's stats in a buffer of Node.js, after which an import stops following symbolic links.
+  await once(probe, 'connect').catch(() => fs.unlink(path));
   probe.destroy();
 }
 
