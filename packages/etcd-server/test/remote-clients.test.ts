@@ -99,5 +99,5 @@ it('is unavailable while it cannot tell whether authentication is enabled', asyn
   expect(await jsonClient(far, { 'grpc-timeout': '20m' })('maintenance/status')).toMatchObject({ code: 14 });
   expect((await fetch(`${far.endpoint}/v1/explain`)).status).toBe(503);
   expect(await jsonClient(near)('maintenance/status')).toHaveProperty('header');
-  expect((await fetch(`${far.endpoint}/livez`)).status).toBe(200);
+  expect((await fetch(`${far.endpoint}/v1/status`)).status).toBe(200);
 });
