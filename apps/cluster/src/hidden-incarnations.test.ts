@@ -58,6 +58,7 @@ it('no answer without a login shows an incarnation, after a change of members an
   );
   // One of the requests has frozen the store, and the next one may have met an election.
   await fetchJson(`${n1.url}/v1/frozen`, { method: 'DELETE' });
+  await n1.node.members.remove('n3');
   await enableAuthentication(n1.url);
   await Promise.all([n1, n2].map(({ node }) => node.barrier()));
   // The event about a failed write of the recording names its file.

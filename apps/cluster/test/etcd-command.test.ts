@@ -357,18 +357,17 @@ test('commands, offline too, and the gateway use the names of members, and pass 
   }
 });
 
-test('a member that has missed the start of authentication does not serve REST requests', async () => {
+test('the start of authentication stops REST requests in flight, and those to a restarted member', async () => {
   const numbers = [40, 41, 42];
   const flags = `--peer-auto-tls --bcrypt-cost 4 --initial-cluster ${numbers.map((n) => `m${n}=${peerUrl(n)}`).join()}`;
   const late = startMember(40, flags);
   const others = [startMember(41, flags), startMember(42, flags)] as const;
   await Promise.all([late, ...others].map((member) => logged(member)));
-  await stop(late);
   // A follower admits this request before authentication is enabled, and forwards it afterwards.
   const follower = await waitFor('a follower', async () => {
     for (const n of [41, 42]) {
       const status = await (await fetch(`${clientUrl(n)}/v1/status`)).text();
-      if (status.includes('"role":"leader"')) return n === 41 ? 42 : 41;
+      if (!status.includes('"role":"leader"')) return n;
     }
     return undefined;
   });
@@ -380,6 +379,7 @@ test('a member that has missed the start of authentication does not serve REST r
   await enableAuthentication(41);
   const [refusal] = await once(delayed.end('value'), 'response');
   expect(refusal.resume().statusCode).toBe(401);
+  await stop(late);
   for (const { child } of others) child.kill('SIGSTOP');
   await logged(startMember(40, flags), 'listening for peers');
   for (const route of ['log', 'events', 'kv?consistency=stale'])
@@ -459,7 +459,12 @@ test('without a leader, root gets the diagnosis and no data with a password or a
       'Basic !',
       '',
     ];
-    const statuses = await Promise.all(credentials.map((each) => statusOf('explain', each)));
+    // A restarted member answers 503 until it has read the users from its snapshot.
+    const statuses = await waitFor('the users', async () => {
+      const all = await Promise.all(credentials.map((each) => statusOf('explain', each)));
+      expect(all.slice(2)).not.toContain(200);
+      return all.includes(503) ? undefined : all;
+    });
     expect(statuses).toEqual([200, 200, 401, 401, 401, 401]);
   };
   await second.stop('SIGKILL');

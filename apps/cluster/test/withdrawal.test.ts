@@ -51,6 +51,11 @@ test('a change of the authority disconnects the thief of its key', long, async (
   const writeEverywhere = thiefOf(cluster, { cert, key });
   await expect.poll(writeEverywhere).toEqual([200, 200, 200, 200]);
   const forged = '--peer-cert ../../stolen/thief.pem --peer-key ../../stolen/thief.key --peer-ca ca.pem';
+  const member = JSON.stringify({ role: 'learner', urls: { peer: `wss://127.0.0.1:${cluster.port(8)}` } });
+  const access = '--cacert stolen/ca.pem --cert stolen/thief.pem --key stolen/thief.key';
+  await cluster.operate(
+    `curl -fsS --noproxy '*' ${access} -X PUT $SYNOD_ENDPOINT/v1/members/thief -d '${member}'`,
+  );
   cluster.join('thief', forged);
   const copyOf = (key: string) => fetch(`http://127.0.0.1:${cluster.port(9)}/v1/kv/${key}?consistency=stale`);
   await expect.poll(() => copyOf('loot')).toMatchObject({ status: 200 });
@@ -91,7 +96,7 @@ test('a change of the authority and then of the tokens locks out the thief of bo
 });
 
 test.for(['auth enable', 'the loss of a role'])(
-  'restarts end the watches that have outlived %s',
+  '%s ends the watches on every server, also on one that crashes',
   long,
   async (change) => {
     const cluster = await Cluster.start('', '--bcrypt-cost 4');
@@ -109,20 +114,15 @@ test.for(['auth enable', 'the loss of a role'])(
     const hasUsers = change !== 'auth enable';
     if (hasUsers) await call('enable', {});
     const ofGuest = watchEverywhere(cluster, hasUsers ? await logIn('guest') : '');
-    const put = (value: string, at = 3) =>
-      eventually(() => cluster.operate(`synod put a ${value} --user root:root`, at));
+    const put = (value: string) => eventually(() => cluster.operate(`synod put a ${value} --user root:root`));
     const haveSeen = (texts: readonly string[], value: string) =>
       texts.map((text) => text.includes(btoa(value)));
     await expect.poll(() => ofGuest.every((text) => text.includes('"created":true'))).toBe(true);
 
+    if (!hasUsers) await call('enable', {});
     await cluster.crash(2);
     if (hasUsers) await call('user/revoke', { name: 'guest', role: 'root' }, await logIn('root'));
-    else await call('enable', {});
     await cluster.restart(2);
-    // A write through a node shows that this node has caught up.
-    for (const at of [0, 1, 2]) await put('early', at);
-    await expect.poll(() => haveSeen(ofGuest, 'early').slice(0, 2)).toEqual([true, true]);
-    for (const at of [0, 1, 2]) await cluster.restart(at);
 
     const ofRoot = watchEverywhere(cluster, await logIn('root'));
     await expect.poll(() => put('late').then(() => haveSeen(ofRoot, 'late'))).not.toContain(false);

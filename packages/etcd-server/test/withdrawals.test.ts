@@ -69,8 +69,8 @@ function open({ endpoint }: ProgramNode, login: Login, path: string, body?: obje
 }
 
 /** Each kind of withdrawal from `user`, and the role that the user has before it. */
-const withdrawals: readonly (readonly [string, string | undefined, string, object?])[] = [
-  ['auth enable', 'root', 'enable'],
+const withdrawals: readonly (readonly [string, string | undefined, string, object])[] = [
+  ['auth enable', 'root', 'enable', {}],
   ['a deleted user', 'root', 'user/delete', { name: 'user' }],
   ['a changed password', 'root', 'user/changepw', { name: 'user', password: 'new' }],
   ['the revoked role root', 'root', 'user/revoke', { name: 'user', role: 'root' }],
