@@ -106,7 +106,10 @@ function linesOf(
     '',
     ...alignColumns([heading, ...rows]),
     '',
-    ...findings.flatMap(({ code, cause, next }) => [`${code}  ${cause}`, `  ${next}`]),
+    ...findings.flatMap(({ code, isPast, cause, next }) => [
+      `${code}${isPast ? ' (past)' : ''}  ${cause}`,
+      `  ${next}`,
+    ]),
   ];
 }
 

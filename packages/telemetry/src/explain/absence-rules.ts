@@ -55,7 +55,11 @@ export function earlierRestarts(node: ObservedNode, view: ClusterView): Symptom 
   const restarts = repeatedRestarts(subject);
   if (restarts === undefined || isRestarting(subject)) return undefined;
   const opening = `${node.id} has ended and started again, last ${formatDuration(restarts.ageMs)} ago`;
-  return complete({ ...describeRestarts(opening, restarts, subject), severity: 'warning' }, [node.id], []);
+  return complete(
+    { ...describeRestarts(opening, restarts, subject), severity: 'warning', isPast: true },
+    [node.id],
+    [],
+  );
 }
 
 function subjectOf(node: ObservedNode, { links, history }: ClusterView): Subject {

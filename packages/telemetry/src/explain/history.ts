@@ -35,6 +35,11 @@ export function factsOf(occurrences: readonly Observed[]): Finding['evidence'] {
   return occurrences.map((each) => ({ node: each.id, fact: describeOccurrence(each) }));
 }
 
+/** Returns a sentence, with a leading space, that quotes the detail of an occurrence; empty if it has none. */
+export function quoteDetail(label: string, occurrence: Pick<Occurrence, 'detail'> | undefined): string {
+  return occurrence?.detail ? ` ${label}: ${occurrence.detail.replace(/\.$/, '')}.` : '';
+}
+
 /** Returns how often these events have happened, all together. */
 export function totalOf(occurrences: readonly Occurrence[]): number {
   return occurrences.reduce((sum, { count }) => sum + count, 0);

@@ -9,7 +9,9 @@ import { explainBreak, type Place } from './broken-link.js';
 import {
   type ClusterView,
   carries,
+  isCurrent,
   isMismatched,
+  isOver,
   isStranded,
   isUnadmitted,
   type Link,
@@ -18,9 +20,12 @@ import {
   type Report,
   type Symptom,
 } from './cluster-view.js';
-import { factsOf, totalOf } from './history.js';
+import { factsOf, quoteDetail, totalOf } from './history.js';
 import { complete, isRefused, probedMs, withReport } from './link-evidence.js';
 import { describeLoad, describeWait, isNetworkSlow } from './time-rules.js';
+
+/** Number of jumps in the delay of pings that show packet loss. A change of the latency causes one at each end. */
+const jumpsMin = 4;
 
 /** Returns the links that are worth examining, given the nodes whose absence is already `explained`. */
 export function linksWithout(explained: readonly NodeId[], view: ClusterView): readonly Link[] {
@@ -32,23 +37,21 @@ export function linksWithout(explained: readonly NodeId[], view: ClusterView): r
   );
 }
 
-/** Returns the findings about the present faults of these links. */
+/** Returns the findings about these links. */
 export function linkFaults(links: readonly Link[], view: ClusterView): readonly (Symptom | Note)[] {
+  // A lossy link is in turn slow, silent and broken. It gets one finding, which stays the same through these states.
+  const lossy = locate(links, view, isLossy);
+  const without = (hasFault: typeof isLossy) =>
+    locate(links, view, (ends) => hasFault(ends, view) && !isLossy(ends, view));
   return [
-    ...locate(links, view, isBroken).map((place) =>
-      complete(explainBreak(place, view), place.nodes, place.links),
-    ),
-    ...unstableLinks(links, view).filter(({ severity }) => severity === 'critical'),
-    ...locate(links, view, isSlow).map((place) => withReport(slow(place, view), place.nodes, view)),
-    ...locate(links, view, wasDelayed).map(
+    ...without(isBroken).map((place) => complete(explainBreak(place, view), place.nodes, place.links)),
+    ...without(isUnstable).flatMap((place) => unstable(place, view) ?? []),
+    ...lossy.map((place) => withReport(losing(place, view), place.nodes, view)),
+    ...without(isSlow).map((place) => withReport(slow(place, view), place.nodes, view)),
+    ...without(wasDelayed).map(
       ({ between }) => `Messages have just waited for the network between ${between}.`,
     ),
   ];
-}
-
-/** Warns about links that have broken repeatedly, but not in the last seconds. */
-export function earlierBreaks(links: readonly Link[], view: ClusterView): readonly Symptom[] {
-  return unstableLinks(links, view).filter(({ severity }) => severity === 'warning');
 }
 
 /**
@@ -109,20 +112,18 @@ function reports({ from }: Link, view: ClusterView, condition: (report: Report) 
   return view.reports.some((report) => report.id === from && condition(report));
 }
 
-function unstableLinks(links: readonly Link[], view: ClusterView): readonly Symptom[] {
-  return locate(links, view, isUnstable).flatMap((place) => unstable(place, view) ?? []);
-}
-
 function isUnstable(ends: readonly Link[], view: ClusterView): boolean {
   return !isBroken(ends, view) && lossesOf(ends, view).length > 0;
 }
 
-/** Returns the recurring disconnects of these links, except where a process at either end stalled or restarted. */
 function lossesOf(links: readonly Link[], view: ClusterView): readonly Observed[] {
+  return breaksOf(links, view).filter(({ recurs }) => recurs);
+}
+
+/** Returns the disconnects of these links, except where a process at either end stalled or restarted. */
+function breaksOf(links: readonly Link[], view: ClusterView): readonly Observed[] {
   const steady = links.filter((link) => isSteady(link.from, link, view) && isSteady(link.peer, link, view));
-  return historyOn(steady, view).filter(
-    (each) => each.kind === 'disconnected' && each.recurs && !isDueToStall(each, view),
-  );
+  return historyOn(steady, view).filter((each) => each.kind === 'disconnected' && !isDueToStall(each, view));
 }
 
 /** Returns whether the process of `id`, at one end of `link`, seems to be running without trouble. */
@@ -150,15 +151,16 @@ function unstable({ nodes, between, links }: Place, view: ClusterView): Symptom 
   const losses = lossesOf(links, view);
   const [last] = losses;
   if (last === undefined) return undefined;
-  const isRecent = last.ageMs < limits.recentMs;
-  const what = isRecent
-    ? `keep breaking, ${last.count} times so far`
-    : `have broken ${last.count} times, last ${formatDuration(last.ageMs)} ago`;
+  const isPast = isOver(last.ageMs);
+  const what = isPast
+    ? `have broken ${last.count} times, last ${formatDuration(last.ageMs)} ago`
+    : `keep breaking, ${last.count} times so far`;
   const found = {
     code: 'LINK_BROKEN',
-    severity: isRecent ? 'critical' : 'warning',
+    severity: isPast ? 'warning' : 'critical',
+    isPast,
     ageMs: last.firstAgeMs,
-    cause: `The connections between ${between} ${what}: ${last.detail}.`,
+    cause: `The connections between ${between} ${what}.${quoteDetail('The last reason', last)}`,
     evidence: factsOf(losses),
     next: 'Check the network between them: packet loss, the MTU, and the time limits of firewalls and proxies.',
   } as const;
@@ -166,7 +168,6 @@ function unstable({ nodes, between, links }: Place, view: ClusterView): Symptom 
 }
 
 function isSlow(ends: readonly Link[], view: ClusterView): boolean {
-  if (isLossy(ends, view)) return true;
   // A link that both ends have found slow stays slow while it is silent, until it counts as broken.
   const isAlive = ends.length > 1 ? !isBroken(ends, view) : ends.every(carries);
   return isAlive && isNetworkSlow(ends, view);
@@ -174,10 +175,13 @@ function isSlow(ends: readonly Link[], view: ClusterView): boolean {
 
 /**
  * The kernel counts TCP retransmissions for all peers together, so one unreachable peer inflates the count. They
- * therefore count as packet loss only while all links carry data.
+ * therefore count as packet loss only while all links carry data. Jumps in the delay of pings only explain a fault that
+ * another rule has found, because a busy machine causes them too.
  */
 function isLossy(ends: readonly Link[], view: ClusterView): boolean {
-  return view.links.every(carries) && totalOf(resendsOf(ends, view)) >= limits.repeats;
+  if (view.links.every(carries) && totalOf(resendsOf(ends, view)) >= limits.repeats) return true;
+  if (ends.some(isRefused) || ends.reduce((sum, { jumps = 0 }) => sum + jumps, 0) < jumpsMin) return false;
+  return isBroken(ends, view) || breaksOf(ends, view).some(isCurrent) || isSlow(ends, view);
 }
 
 function resendsOf(links: readonly Link[], view: ClusterView): readonly Observed[] {
@@ -188,18 +192,31 @@ function historyOn(links: readonly Link[], { history }: ClusterView): readonly O
   return history.filter((each) => links.some(({ from, peer }) => from === each.id && peer === each.peer));
 }
 
+function losing(place: Place, view: ClusterView): Symptom {
+  const { between, links } = place;
+  const found = slow(place, view);
+  const events = [...resendsOf(links, view), ...breaksOf(links, view).filter(isCurrent)];
+  return {
+    ...found,
+    isPast: found.isPast && events.every(({ ageMs }) => isOver(ageMs)),
+    ageMs: found.ageMs ?? events[0]?.firstAgeMs,
+    cause: `The network between ${between} seems to lose packets. Some messages arrive much later than others, and connections can break.${describeLoad(view)}`,
+    evidence: [...found.evidence, ...factsOf(events)],
+  };
+}
+
 function slow({ nodes, between, links }: Place, view: ClusterView): Symptom {
   const [worst = { ms: 0 }] = links
     .flatMap(({ network }) => network ?? [])
     .sort((left, right) => right.ms - left.ms);
-  const [resends] = resendsOf(links, view);
-  const size = worst.growth ? describeWait(worst) : 'pings keep being late';
+  const growths = links.flatMap(({ network }) => network?.growth ?? []);
   return {
     code: 'LINK_SLOW',
     severity: 'warning',
+    isPast: links.every(carries) && growths.every(({ lastAgeMs }) => isOver(lastAgeMs)),
     nodes,
-    ageMs: worst.growth?.ageMs ?? resends?.firstAgeMs,
-    cause: `Messages wait for the network between ${between}: ${size}${resends ? `, and ${resends.detail}` : ''}.${describeLoad(view)}`,
+    ageMs: worst.growth?.ageMs,
+    cause: `Messages wait for the network between ${between}: ${describeWait(worst)}.${describeLoad(view)}`,
     effect: 'Requests that need these links wait, and a node may fall behind.',
     evidence: links.map(({ from, peer, network = worst, flow }) => ({
       node: from,

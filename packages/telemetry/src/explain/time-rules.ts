@@ -7,7 +7,7 @@ import type { Delay, Finding, Part, Wait } from '../documents/explain-documents.
 import { formatBytes, formatDuration, formatShare, limits } from '../signals/quantities.js';
 import { costOf } from '../signals/recent-traffic.js';
 import { adviceFor } from './advice.js';
-import type { ClusterView, Link, Report, Symptom } from './cluster-view.js';
+import { type ClusterView, isOver, type Link, type Report, type Symptom } from './cluster-view.js';
 
 type LocalPart = keyof typeof parts;
 
@@ -78,6 +78,7 @@ export function grownParts(view: ClusterView, doCallersWait: boolean): readonly 
       return {
         code,
         severity: 'warning',
+        isPast: isOver(wait?.growth?.lastAgeMs),
         nodes: [id],
         ageMs: wait?.growth?.ageMs,
         cause: `${id} waits for its ${name}: ${size}.${meanwhile}${suspectsOf(part, report, view)}`,

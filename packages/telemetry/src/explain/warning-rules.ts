@@ -1,6 +1,7 @@
 /** Reports two things from a node's log that no other rule covers: repeated warnings, and reasons for waiting. */
 import { formatDuration, limits } from '../signals/quantities.js';
 import { type ClusterView, type Note, type Symptom, works } from './cluster-view.js';
+import { quoteDetail } from './history.js';
 
 /** Warnings about failed handshakes. Ignored while a link is down, because link-rules.ts reports that case. */
 const ofHandshakes = /^(connectionRejected|peerCertificateRefused)$/;
@@ -15,7 +16,7 @@ export function repeatedWarnings({ reports }: ClusterView): readonly Symptom[] {
         severity: 'warning',
         nodes: [id],
         ageMs: firstAgeMs,
-        cause: `${id} has given the warning ${kind} ${count} times in ${formatDuration(firstAgeMs)}${detail && `: ${detail}`}.`,
+        cause: `${id} has given the warning ${kind} ${count} times in ${formatDuration(firstAgeMs)}.${quoteDetail('The last one', { detail })}`,
         effect: 'What the warning names keeps failing.',
         evidence: [{ node: id, fact: `last ${kind} ${formatDuration(ageMs)} ago` }],
         next: `Remove the cause that the warning names. The log of ${id} has the earlier ones.`,

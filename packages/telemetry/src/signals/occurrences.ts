@@ -16,7 +16,7 @@ interface Run {
 const episodeMs = 1_000;
 const episodesKept = 5;
 const recurringMsMax = 120_000;
-const detailLengthMax = 300;
+const detailLengthMax = 600;
 
 /** Occurrences by kind and peer. Both must come from a bounded set. Times come from `performance.now()`. */
 export class Occurrences {

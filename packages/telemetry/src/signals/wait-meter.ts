@@ -78,7 +78,11 @@ export class WaitMeter {
     const wait = { ms, spike: this.#lastSpike(nowMs) };
     if (this.#grownAtMs === undefined) return latest.length === 0 ? undefined : wait;
     const longestMs = Math.max(...evidence.map((second) => second.longestMs));
-    return { growth: { ageMs: nowMs - this.#grownAtMs, isSteady, longestMs, bestMs: this.#bestMs }, ...wait };
+    const lastAgeMs = nowMs - (evidence.at(-1)?.atMs ?? nowMs);
+    return {
+      growth: { ageMs: nowMs - this.#grownAtMs, lastAgeMs, isSteady, longestMs, bestMs: this.#bestMs },
+      ...wait,
+    };
   }
 
   #lastSpike(nowMs: number): Wait['spike'] {
