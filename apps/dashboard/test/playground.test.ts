@@ -7,6 +7,7 @@ import type { Locator, Page } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { partTitles } from '../src/playground/parts.js';
 import { expectAccessible } from './accessibility.js';
+import { clippedTexts } from './clipped-text.js';
 import { losesFocus } from './page-actions.js';
 import { sharePage } from './shared-page.js';
 
@@ -116,6 +117,66 @@ it('keeps the script during a visit to another part', async () => {
   await page.getByRole('link', { name: 'Consensus' }).press('Enter');
   await region('Raft').waitFor();
   expect(await picture()).toEqual(before);
+});
+
+it('undoes Next with Previous and the reverse, also on hidden steps', async () => {
+  await open('#consensus?engine=raft');
+  const slider = page.getByRole('slider');
+  const last = Number(await slider.getAttribute('max'));
+  for (const start of [last - 1, 40, 24, 23, 22, 18, 17, 16]) {
+    await slider.fill(String(start));
+    for (const name of ['Next step', 'Previous step', 'Previous step', 'Next step']) await press(name);
+    expect(Number(await slider.inputValue())).toBe(start);
+  }
+  await press('Last step');
+  await press('Previous step');
+  expect(Number(await slider.inputValue())).toBe(last - 1);
+});
+
+it('does to the leader of Multi-Paxos what the user does to that of Raft, and says so', async () => {
+  await open('#consensus?engine=raft&script=2500:write-n1,3000:crash-n1');
+  for (const engine of ['Raft', 'Multi-Paxos'])
+    expect([await figure(engine, 'Leaders elected'), await figure(engine, 'Writes confirmed')]).toEqual([
+      2, 1,
+    ]);
+  await region('Multi-Paxos').getByText('n3 leads here, so it gets the actions of n1.').waitFor();
+  await page.getByLabel('Engine').selectOption('Multi-Paxos');
+  await page.getByRole('button', { name: 'crash n3 at 3.00 s', exact: true }).waitFor();
+});
+
+it('keeps the settings of each part during a visit to another, and clips no text', async () => {
+  const visit = async (name: string) => {
+    await page.getByRole('link', { name }).press('Enter');
+    await page.locator('[aria-current="page"]').getByText(name).waitFor();
+  };
+  const changes = {
+    Checksums: () => page.getByLabel('Text', { exact: true }).fill('mine'),
+    'Ack-retry': () => page.getByRole('slider', { name: 'Corruption' }).press('End'),
+    'Load balancing': () => region('Server A').getByLabel('down').check(),
+  };
+  const settings = () =>
+    page
+      .locator('input')
+      .evaluateAll((all: HTMLInputElement[]) => all.map(({ value, checked }) => [value, checked]));
+  await open('#consensus');
+  for (const [name, change] of Object.entries(changes)) {
+    await visit(name);
+    await change();
+    const before = await settings();
+    await expect.poll(() => clippedTexts(page)).toEqual([]);
+    await visit('Consensus');
+    await visit(name);
+    expect(await settings()).toEqual(before);
+  }
+});
+
+it('catches every corrupted packet by its checksum, and sends the blocks again', async () => {
+  await open('#ack-retry');
+  const before = await figure('Link', 'Caught and resent');
+  await page.getByRole('slider', { name: 'Corruption' }).press('End');
+  await press('Skip 5 s');
+  expect(await figure('Link', 'Caught by checksum')).toBe(await figure('Link', 'Packets corrupted'));
+  expect(await figure('Link', 'Caught and resent')).toBeGreaterThan(before + 20);
 });
 
 it('shows which checksum detects which damage', async () => {

@@ -1,7 +1,8 @@
 /** Animates a simulation (the model) in simulated time, with buttons to pause it, skip ahead and start again. */
 import type { ComponentChildren } from 'preact';
-import { useLayoutEffect, useState } from 'preact/hooks';
+import { useLayoutEffect } from 'preact/hooks';
 import { Select } from '../components/fields.js';
+import { useKeptState } from '../components/kept-state.js';
 
 /** A simulation whose state depends on its settings and on the time, but not on how often `runUntil` is called. */
 interface Model<Settings> {
@@ -32,9 +33,11 @@ const frameMsMax = 100;
 /**
  * Plays a model, and renders the component in each frame. Starts paused if the user prefers reduced motion.
  *
+ * @param name - Identifies the animation, which continues where it was when the user returns to its tab.
  * @param firstSpeed - Initial speed, in simulated seconds per real second.
  */
 export function useAnimation<Played extends Model<unknown>>(
+  name: string,
   create: () => Played,
   firstSpeed: 0.25 | 0.5,
 ): Animation<Played['settings'], Played> {
@@ -44,9 +47,9 @@ export function useAnimation<Played extends Model<unknown>>(
     return { model };
   }
   // The model is mutated in place, so each change wraps it in a new object to make Preact render again.
-  const [{ model }, setShown] = useState(start);
-  const [isPlaying, setPlaying] = useState(allowsMotion);
-  const [speed, setSpeed] = useState<number>(firstSpeed);
+  const [{ model }, setShown] = useKeptState(`${name} model`, start);
+  const [isPlaying, setPlaying] = useKeptState(`${name} playing`, allowsMotion);
+  const [speed, setSpeed] = useKeptState<number>(`${name} speed`, () => firstSpeed);
   function advance(ms: number): void {
     model.runUntil(model.nowMs + Math.round(ms));
     setShown({ model });

@@ -1,9 +1,10 @@
 /** Buttons, keys and the slider that move through a trace. */
-import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { Button } from '../components/button.js';
 import { Select } from '../components/fields.js';
+import { useKeptState } from '../components/kept-state.js';
 import { formatCount, formatTimeOfDay } from '../formatting.js';
-import { type Mark, type Step, stepsAround, type Trace, type View } from './trace.js';
+import { indexAt, type Mark, type Step, stepsAround, type Trace, type View } from './trace.js';
 
 /** Whether the steps advance by themselves, and the function that changes this. */
 export type Playing = readonly [isPlaying: boolean, setPlaying: (isPlaying: boolean) => void];
@@ -40,9 +41,7 @@ export function StepControls({
   advance,
 }: View & PlayProperties & { readonly shown: readonly Step[] }) {
   const events = stepsAround(trace.marked, step.position);
-  // If the filter hides all later steps, go to the next hidden step. An idle cluster has only heartbeat steps, which
-  // are hidden by default, so the user could otherwise not move forward in time.
-  const { previous, next = trace.steps[step.position + 1] } = stepsAround(shown, step.position);
+  const { previous, next } = useNeighbours(trace, shown, step);
   const moves: readonly Move[] = [
     { label: 'First step', keys: 'Home', icon: 'M4 3v10M12 3 7 8l5 5', target: trace.steps[0] },
     {
@@ -97,6 +96,28 @@ export function StepControls({
   );
 }
 
+/**
+ * Returns the targets of Previous and Next, each of which undoes the other. They skip the steps that the filter hides,
+ * with two exceptions. One is the hidden step that the user has last jumped to. The other is all steps after the last
+ * shown one: an idle cluster has only heartbeats, so the user could otherwise not move forward in time.
+ */
+function useNeighbours(trace: Trace, shown: readonly Step[], step: Step): ReturnType<typeof stepsAround> {
+  const stops = useMemo(
+    () => [...shown, ...trace.steps.slice((shown.at(-1)?.position ?? -1) + 1)],
+    [trace, shown],
+  );
+  const landing = useRef<Step | undefined>(undefined);
+  if (stops[indexAt(stops, step.position)] !== step) landing.current = step;
+  const { previous, next } = stepsAround(stops, step.position);
+  const extra =
+    trace.steps[landing.current?.position ?? -1] === landing.current ? landing.current : undefined;
+  const nearest = [previous, next, extra].flatMap((each) => each ?? []);
+  return stepsAround(
+    nearest.sort((left, right) => left.position - right.position),
+    step.position,
+  );
+}
+
 function useKeys(moves: readonly Move[], go: View['go']): void {
   useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
@@ -116,7 +137,7 @@ function useKeys(moves: readonly Move[], go: View['go']): void {
 
 function PlayButton({ next, playing, advance }: PlayProperties & { readonly next: Step | undefined }) {
   const [isPlaying, setIsPlaying] = playing;
-  const [speed, setSpeed] = useState(1);
+  const [speed, setSpeed] = useKeptState('viewer speed', () => 1);
   useLayoutEffect(() => {
     if (!isPlaying) return undefined;
     const timer = setTimeout(

@@ -1,7 +1,8 @@
 /** The time-travel viewer: moves forwards and backwards through a trace, the sequence of all nodes' steps in a run. */
 import type { RenderableProps } from 'preact';
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { Checkbox, Select } from '../components/fields.js';
+import { useKeptState } from '../components/kept-state.js';
 import { formatCount } from '../formatting.js';
 import { ClusterMap } from './cluster-map.js';
 import { describeStep, isHeartbeatStep } from './describe-step.js';
@@ -26,8 +27,8 @@ export function Viewer(properties: RenderableProps<View & { readonly playing: Pl
     },
   };
   const { trace } = view;
-  const [showsHeartbeats, setShowsHeartbeats] = useState(false);
-  const [chosenNode, setChosenNode] = useState('');
+  const [showsHeartbeats, setShowsHeartbeats] = useKeptState('viewer heartbeats', () => false);
+  const [chosenNode, setChosenNode] = useKeptState('viewer node', () => '');
   const shown = useMemo(() => {
     const steps = trace.byNode.get(chosenNode) ?? trace.steps;
     return showsHeartbeats ? steps : steps.filter((step) => !isHeartbeatStep(step));

@@ -15,12 +15,14 @@ const legend = {
   retransmission: 'retransmission',
   acknowledgement: 'acknowledgement',
   failure: 'lost',
+  corrupted: 'corrupted',
 };
+const shares = [0, 0.01, 0.02, 0.05, 0.1, 0.2, 0.3];
 const formatMbit = (mbit: number) => `${Number(mbit.toFixed(2))} Mbit/s`;
 
 /** Renders the tab: the settings of the link, the packets in flight, and the charts. */
 export function AckRetryPart() {
-  const { model, change, controls } = useAnimation(() => new Transfer(), 0.25);
+  const { model, change, controls } = useAnimation('ack-retry', () => new Transfer(), 0.25);
   const { settings, counts } = model;
   const stateOf = (name: keyof Link) =>
     [settings[name], (value: number) => change({ ...settings, [name]: value })] as const;
@@ -32,7 +34,8 @@ export function AckRetryPart() {
         the rate or the delay, and see the window follow what the link can hold. A longer delay looks like a
         queue at first, so the window shrinks for about ten seconds before it grows. Raise the loss to 10 %:
         the goodput stays close to the link’s rate, because the sender does not take random loss for
-        congestion.
+        congestion. A corrupted packet has one flipped bit: its CRC-32C catches that, so the block is not
+        acknowledged, and is sent again.
       </p>
       {controls}
       <Panel name="transfer" title="Link">
@@ -44,12 +47,8 @@ export function AckRetryPart() {
             textOf={(ms) => `${ms} ms`}
             state={stateOf('delayMs')}
           />
-          <Slider
-            label="Loss"
-            options={[0, 0.01, 0.02, 0.05, 0.1, 0.2, 0.3]}
-            textOf={formatPercent}
-            state={stateOf('loss')}
-          />
+          <Slider label="Loss" options={shares} textOf={formatPercent} state={stateOf('loss')} />
+          <Slider label="Corruption" options={shares} textOf={formatPercent} state={stateOf('corruption')} />
         </div>
         <Wire transfer={model} />
         <Legend labels={legend} />
@@ -57,6 +56,9 @@ export function AckRetryPart() {
           values={{
             'Blocks delivered': formatCount(model.receiver.status().delivered),
             'Packets lost': formatCount(counts.lost),
+            'Packets corrupted': formatCount(counts.corrupted),
+            'Caught by checksum': formatCount(model.caught),
+            'Caught and resent': formatCount(counts.sentAgain),
             'Queue overflows': formatCount(counts.overflowed),
             Retransmissions: formatCount(retransmitted),
             'Round trip': formatLatency(smoothedRoundTripMs),
@@ -100,8 +102,8 @@ function Wire({ transfer }: { readonly transfer: Transfer }) {
   );
 }
 
-/** Returns how a packet is drawn, or `undefined` while it is in the queue. A lost packet falls off the link halfway. */
-function markOf({ kind, leavesMs, arrivesMs, isLost }: Packet, nowMs: number) {
+/** Returns how a packet is drawn, or `undefined` while it is in the queue. Halfway, it may fall off the link or be corrupted. */
+function markOf({ kind, leavesMs, arrivesMs, isLost, isCorrupted }: Packet, nowMs: number) {
   const progress = (nowMs - leavesMs) / (arrivesMs - leavesMs);
   if (progress < 0) return undefined;
   const fall = isLost ? Math.max(0, progress - 0.5) : 0;
@@ -110,6 +112,7 @@ function markOf({ kind, leavesMs, arrivesMs, isLost }: Packet, nowMs: number) {
   const x = (isBack ? 100 - way : way).toFixed(2);
   const y = isBack ? 78 : 30;
   if (fall > 0) return { kind: 'failure', path: `M${x} ${y + 60 * fall}v.01` };
+  if (isCorrupted && progress > 0.5) return { kind: 'corrupted', path: `M${x} ${y - 9}v18` };
   const length = { data: 18, retransmission: 34, acknowledgement: 0.01 }[kind];
   return { kind, path: `M${x} ${y - length / 2}v${length}` };
 }

@@ -42,6 +42,19 @@ it('the transfer goes on over the worst link that the page offers', () => {
   expect(retransmitted).toBeGreaterThan(lost / 2);
 });
 
+it.each([0.01, 0.1, 0.3])(
+  'the checksum catches each corrupted packet, and its block is sent again: %d',
+  (corruption) => {
+    const transfer = new Transfer();
+    transfer.settings = { ...transfer.settings, loss: 0, corruption };
+    transfer.runUntil(10_000);
+    const { corrupted, sentAgain } = transfer.counts;
+    expect(transfer.caught).toBe(corrupted);
+    expect(sentAgain).toBeGreaterThan(corrupted / 4);
+    expect(transfer.sender.status().retransmitted).toBeGreaterThanOrEqual(sentAgain);
+  },
+);
+
 it('is the same in each run, whatever the frame rate', () => {
   const [atOnce, inFrames] = [new Transfer(), new Transfer()];
   atOnce.runUntil(3000);

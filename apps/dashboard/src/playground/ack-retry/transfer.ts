@@ -2,13 +2,15 @@
 import { Random } from '@synod/core';
 import { DeliveryReceiver, DeliverySender, type Segment, segmentBytes } from '@synod/integrity';
 
-/** Settings of the link. Delay and loss apply in both directions. The rate `mbit` applies only towards the receiver. */
+/** Settings of the link. Delay, loss and corruption apply in both directions. The rate `mbit` applies only towards the receiver. */
 export interface Link {
   readonly mbit: number;
   /** One-way delay. */
   readonly delayMs: number;
   /** Probability that a packet is lost. */
   readonly loss: number;
+  /** Probability that a packet which is not lost arrives with one flipped bit. */
+  readonly corruption: number;
 }
 
 /** A packet on the link or in its queue. */
@@ -18,6 +20,7 @@ export interface Packet {
   readonly leavesMs: number;
   readonly arrivesMs: number;
   readonly isLost: boolean;
+  readonly isCorrupted: boolean;
 }
 
 /** Measurements at one time. */
@@ -46,18 +49,24 @@ const samplesMax = 101;
 
 /** The transfer. Time advances in steps of one millisecond. */
 export class Transfer {
-  settings: Link = { mbit: 2, delayMs: 100, loss: 0.02 };
+  settings: Link = { mbit: 2, delayMs: 100, loss: 0.02, corruption: 0.02 };
   nowMs = 0;
   /** The samples of the last ten seconds, oldest first. */
   readonly samples: Sample[] = [];
   /** Packets in the order of their arrival. */
   readonly toReceiver: Packet[] = [];
   readonly toSender: Packet[] = [];
-  /** Packets that the link has lost in either direction, and those that found its queue full. */
-  readonly counts = { lost: 0, overflowed: 0 };
+  /**
+   * Packets that the link has lost in either direction, that found its queue full, and that arrived corrupted.
+   * `sentAgain` counts the blocks that were sent again after a corrupted transmission.
+   */
+  readonly counts = { lost: 0, overflowed: 0, corrupted: 0, sentAgain: 0 };
   readonly sender = new DeliverySender({ epoch: 1, seed: 1 });
   readonly receiver = new DeliveryReceiver({ epoch: 1 });
   readonly #random = new Random('link');
+  readonly #noise = new Random('noise');
+  /** Sequence numbers of the blocks whose last transmission was corrupted. */
+  readonly #corruptedBlocks = new Set<number>();
   #highestSequence = -1;
 
   constructor() {
@@ -67,6 +76,11 @@ export class Transfer {
   /** Number of packets that wait for the link. */
   get queued(): number {
     return this.toReceiver.filter(({ leavesMs }) => leavesMs > this.nowMs).length;
+  }
+
+  /** Number of packets that the sender and the receiver have discarded because of their checksum. */
+  get caught(): number {
+    return this.sender.status().corrupt + this.receiver.status().corrupt;
   }
 
   /** Advances to a time in whole milliseconds. */
@@ -84,6 +98,7 @@ export class Transfer {
     const { nowMs } = this;
     for (let packet = packets[0]; packet !== undefined && packet.arrivesMs <= nowMs; packet = packets[0]) {
       packets.shift();
+      if (packet.isCorrupted) this.counts.corrupted++;
       if (!packet.isLost) end.step({ type: 'receive', nowMs, bytes: packet.bytes });
     }
     if (end.wakeAtMs !== undefined && end.wakeAtMs <= nowMs) end.step({ type: 'tick', nowMs });
@@ -101,6 +116,7 @@ export class Transfer {
     const isData = segment.type === 'data';
     const kind = isData && segment.sequence <= this.#highestSequence ? 'retransmission' : 'data';
     if (isData) this.#highestSequence = Math.max(this.#highestSequence, segment.sequence);
+    if (isData && this.#corruptedBlocks.delete(segment.sequence)) this.counts.sentAgain++;
     if (this.queued >= queuePackets) {
       this.counts.overflowed++;
       return;
@@ -108,6 +124,7 @@ export class Transfer {
     const bytes = segmentBytes(segment);
     const startsMs = Math.max(this.nowMs, this.toReceiver.at(-1)?.leavesMs ?? 0);
     this.#transmit(this.toReceiver, kind, bytes, startsMs + this.#transmissionMs(bytes));
+    if (isData && this.toReceiver.at(-1)?.isCorrupted) this.#corruptedBlocks.add(segment.sequence);
   }
 
   #transmit(packets: Packet[], kind: Packet['kind'], bytes: Uint8Array, leavesMs: number): void {
@@ -115,7 +132,20 @@ export class Transfer {
     if (isLost) this.counts.lost++;
     // A packet never arrives before the previous one, even if the user has just lowered the delay.
     const arrivesMs = Math.max(leavesMs + this.settings.delayMs, packets.at(-1)?.arrivesMs ?? 0);
-    packets.push({ kind, bytes, leavesMs, arrivesMs, isLost });
+    const isCorrupted = !isLost && this.#noise.chance(this.settings.corruption);
+    packets.push({
+      kind,
+      bytes: isCorrupted ? this.#flipBit(bytes) : bytes,
+      leavesMs,
+      arrivesMs,
+      isLost,
+      isCorrupted,
+    });
+  }
+
+  #flipBit(bytes: Uint8Array): Uint8Array {
+    const offset = this.#noise.integer(0, bytes.length);
+    return bytes.map((byte, at) => (at === offset ? byte ^ (1 << this.#noise.integer(0, 8)) : byte));
   }
 
   #transmissionMs({ length }: Uint8Array): number {

@@ -16,7 +16,7 @@ const legend = { data: 'a request, as high as its latency', failure: 'a failed r
 
 /** Renders the tab: the settings of the servers, a panel for each strategy, and the charts. */
 export function BalancingPart() {
-  const { model, change, controls } = useAnimation(() => new Traffic(), 0.25);
+  const { model, change, controls } = useAnimation('balancing', () => new Traffic(), 0.25);
   const { settings, clients, nowMs } = model;
   return (
     <>

@@ -1,7 +1,7 @@
 /** The playground's checksum tab. Compares a sum modulo a prime with CRC-32C, on a message that the user damages. */
-import { useState } from 'preact/hooks';
 import { Figures, Panel, Table } from '../../components/containers.js';
 import { Select, TextField } from '../../components/fields.js';
+import { useKeptState } from '../../components/kept-state.js';
 import { StatusMark } from '../../components/marks.js';
 import { formatCount } from '../../formatting.js';
 import { applyDamage, type Check, check, countMisses, type Damage, damages } from './damage.js';
@@ -15,12 +15,12 @@ const verdicts = {
 
 /** Renders the checksum tab. */
 export function ChecksumsPart() {
-  const [text, setText] = useState('Pay 1900 to Alice');
-  const [prime, setPrime] = useState(251);
-  const [position, setPosition] = useState(4);
-  const [damage, setDamage] = useState(damages[0]);
+  const [text, setText] = useKeptState('checksum text', () => 'Pay 1900 to Alice');
+  const [prime, setPrime] = useKeptState('checksum prime', () => 251);
+  const [position, setPosition] = useKeptState('damage position', () => 4);
+  const [damage, setDamage] = useKeptState('damage', () => damages[0]);
   /** The received message, once the user has flipped its bits by hand. */
-  const [edited, setEdited] = useState<Uint8Array>();
+  const [edited, setEdited] = useKeptState<Uint8Array | undefined>('damaged bytes', () => undefined);
   const sent = new TextEncoder().encode(text);
   const received = edited ?? applyDamage(sent, damage, position);
   const at = Math.min(position, received.length - 1);

@@ -8,6 +8,7 @@ import type { View } from '../../viewer/trace.js';
 import { Legend } from '../legend.js';
 import { type Summary, summarize } from './comparison.js';
 import { faultScripts } from './fault-scripts.js';
+import { sameExperiment } from './same-experiment.js';
 import { formatLink, openAt, openLink, type Scene } from './scene.js';
 import { type Run, runScript } from './simulation.js';
 
@@ -33,7 +34,11 @@ export function ComparisonPanel(properties: ComparisonProperties) {
   const { scene, change } = properties;
   const { script } = scene;
   const runs = useMemo(
-    () => engines.map((engine) => (engine === script.engine ? scene : runScript({ ...script, engine }))),
+    () =>
+      engines.map((engine) => {
+        const { script: same, notes } = sameExperiment(script, engine);
+        return { run: engine === script.engine ? scene : runScript(same), notes };
+      }),
     [script],
   );
   const link = formatLink(scene);
@@ -53,10 +58,13 @@ export function ComparisonPanel(properties: ComparisonProperties) {
           </button>
         ))}
       </div>
-      <p class="facts">{chosen?.text ?? 'Each action that you add below is applied to both engines.'}</p>
+      <p class="facts">
+        {chosen?.text ??
+          'Each action that you add below is applied to both engines. What you do to the leader of one is done to the leader of the other.'}
+      </p>
       <div class="columns">
-        {runs.map((run) => (
-          <EngineColumn key={run.script.engine} {...properties} run={run} />
+        {runs.map(({ run, notes }) => (
+          <EngineColumn key={run.script.engine} {...properties} run={run} notes={notes} />
         ))}
       </div>
       <Legend labels={legend} />
@@ -64,7 +72,13 @@ export function ComparisonPanel(properties: ComparisonProperties) {
   );
 }
 
-function EngineColumn({ scene, go, change, run }: ComparisonProperties & { readonly run: Run }) {
+function EngineColumn({
+  scene,
+  go,
+  change,
+  run,
+  notes,
+}: ComparisonProperties & { readonly run: Run; readonly notes: readonly string[] }) {
   const summary = useMemo(() => summarize(run), [run]);
   const { name } = protocols[run.script.engine];
   const isShown = run.script.engine === scene.script.engine;
@@ -91,6 +105,7 @@ function EngineColumn({ scene, go, change, run }: ComparisonProperties & { reado
           Messages: formatCount(summary.messages),
         }}
       />
+      {notes.length > 0 && <p class="facts">{notes.join(' ')}</p>}
     </section>
   );
 }

@@ -5,7 +5,7 @@ import { shorten } from '../../formatting.js';
 import { indexAt } from '../../viewer/trace.js';
 import { faultScripts } from './fault-scripts.js';
 import { type Caption, type Lesson, lessons, runLesson } from './lessons.js';
-import { type Action, formatAction, parseAction, type Script, type Setup, scriptLimits } from './script.js';
+import { type Action, formatActions, parseAction, type Script, type Setup, scriptLimits } from './script.js';
 import { type Run, runScript } from './simulation.js';
 
 /** A simulated run of a script (timed writes and faults), and the position of the step that is shown. */
@@ -64,7 +64,7 @@ export function removeAction({ script, actionSteps }: Scene, index: number): Sce
 
 /** Returns the URL fragment that opens a scene. */
 export function formatLink({ script, lesson, position }: Scene): string {
-  const actions = script.actions.map((action) => `${action.atMs}:${formatAction(action)}`).join(',');
+  const actions = formatActions(script.actions);
   const run =
     lesson === undefined
       ? `nodes=${script.nodeCount}&seed=${script.seed}&timeouts=${script.hasTimeouts ? 'on' : 'off'}&script=${actions}`

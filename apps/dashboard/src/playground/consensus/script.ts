@@ -65,6 +65,11 @@ export function formatAction(action: Action): string {
   return [action.type, action.node, ...more].filter((word) => word !== undefined).join('-');
 }
 
+/** Formats actions with their times, such as `0:campaign-n1,1000:write-n1`. */
+export function formatActions(actions: readonly TimedAction[]): string {
+  return actions.map((action) => `${action.atMs}:${formatAction(action)}`).join(',');
+}
+
 /**
  * Parses the result of {@link formatAction}.
  *

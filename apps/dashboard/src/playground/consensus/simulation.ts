@@ -56,7 +56,7 @@ const tailMs = 6000;
 export function runScript(script: Script): Run {
   const simulation = new Simulation(script);
   for (const action of script.actions) {
-    while (simulation.nowMs < action.atMs) simulation.advance();
+    simulation.advanceTo(action.atMs);
     simulation.act(action);
   }
   return simulation.finish();
@@ -103,6 +103,24 @@ export class Simulation {
     return this.#cluster.node(id).engine.status();
   }
 
+  /** The actions so far. */
+  get actions(): readonly TimedAction[] {
+    return this.#actions;
+  }
+
+  /** The running leader with the highest term, if there is one. */
+  get leader(): NodeId | undefined {
+    return [...this.#nodes.values()]
+      .flatMap(({ id, stopped }) => (stopped === undefined ? this.status(id) : []))
+      .filter(({ role }) => role === 'leader')
+      .sort((left, right) => right.term - left.term)[0]?.id;
+  }
+
+  /** Advances the time to `ms`, unless it is later already. */
+  advanceTo(ms: number): void {
+    while (this.nowMs < ms) this.advance();
+  }
+
   /** Advances the time by one millisecond. */
   advance(): void {
     this.nowMs++;
@@ -129,8 +147,7 @@ export class Simulation {
 
   /** Runs until the effects of the last action are visible, and returns the result. */
   finish(): Run {
-    const endMs = endMsOf(this.#actions);
-    while (this.nowMs < endMs) this.advance();
+    this.advanceTo(endMsOf(this.#actions));
     for (const flight of this.#flights) this.#lose(flight);
     return {
       script: { ...this.#setup, actions: this.#actions },
