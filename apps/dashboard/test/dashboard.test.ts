@@ -7,6 +7,7 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { accessibilityProblems } from './accessibility.js';
 import { launchBrowser } from './browser.js';
+import { clippedTexts } from './clipped-text.js';
 import { FakeGateway } from './fake-gateway.js';
 import { losesFocus } from './page-actions.js';
 
@@ -268,6 +269,49 @@ describe('requests to the cluster', () => {
     await page.getByText('NO_LEADER').waitFor({ state: 'detached' });
   });
 
+  it('replace the earlier result while they wait', async () => {
+    const page = await open();
+    await page.getByRole('button', { name: 'Put' }).click();
+    await page.getByText('Put colour = teal').waitFor();
+    await page.route(/v1\/kv\//, () => {});
+    await page.getByRole('button', { name: 'Put' }).click();
+    await page.getByText('Putting colour').waitFor();
+    expect(await page.locator('.request-result').textContent()).not.toMatch(/teal|revision/);
+  });
+
+  it.each([390, 1280])('show the whole reason of a failure at a width of %i pixels', async (width) => {
+    gateway.keyProblem = { status: 503, error: { code: 'NO_LEADER', message: 'a long reason '.repeat(30) } };
+    const page = await open({ viewport: { width, height: 800 } });
+    await page.getByRole('button', { name: 'Put' }).click();
+    const reason = await page.locator('.outcome.is-problem').boundingBox();
+    const panel = await page.locator('.is-try').boundingBox();
+    expect(Number(reason?.y) + Number(reason?.height)).toBeLessThan(Number(panel?.y) + Number(panel?.height));
+    await expect.poll(() => clippedTexts(page)).toEqual([]);
+  });
+
+  it.each([390, 1280])('explain and draw a stale read at a width of %i pixels', async (width) => {
+    const page = await open({ viewport: { width, height: 800 } });
+    const missing = {
+      status: 404,
+      headers: { 'synod-node': 'n3' },
+      json: { error: { code: 'KEY_NOT_FOUND' } },
+    };
+    await page.route(/v1\/kv\/.*stale/, (route) => route.fulfill(missing));
+    await page.getByLabel('with stale reads').check();
+    await page.getByLabel('steady traffic').check();
+    expect(await page.locator('.is-violation dl').textContent()).toMatch(
+      /Readn3 answered "not found" for demo.*Expected"\d+".*WhyThe read is stale: the write of "\d+" was confirmed/,
+    );
+    await expect.poll(() => clippedTexts(page)).toEqual([]);
+    await page.getByRole('button', { name: 'Show the timeline' }).click();
+    const failed = await page.locator('.bar.fails rect').boundingBox();
+    expect(Number(failed?.x) + Number(failed?.width)).toBeLessThan(width);
+    expect(await page.locator('.bar.fails rect').evaluate((bar) => getComputedStyle(bar).stroke)).toBe(
+      'rgb(220, 38, 38)',
+    );
+    expect(problems.filter((problem) => !problem.includes('404'))).toEqual([]);
+  });
+
   it('are sent repeatedly while steady traffic is enabled', async () => {
     const page = await open();
     await page.getByLabel('steady traffic').check();
@@ -338,7 +382,7 @@ describe('the copies of a key', () => {
       gateway.values.set(key, `${'W'.repeat(99)}\n`.repeat(1000));
       await page.getByLabel('Key').fill(key);
       await page.getByRole('button', { name: 'Get' }).click();
-      await card(page, 'n5').getByText('WWW').waitFor();
+      await card(page, 'n5').getByText('WWW').first().waitFor();
       expect(await sizes()).toEqual(before);
       expect(await overflow(page)).toBeLessThanOrEqual(0);
     },
@@ -421,6 +465,23 @@ describe('faults', () => {
     await page.keyboard.press('Enter');
     await page.getByRole('alert').getByText('PROCESS_STATE: not now').waitFor();
     expect(gateway.faults).toEqual(['{"type":"loss","nodes":["n2","n1"],"amount":25}']);
+  });
+
+  it('show a refusal on the card of its button, and nowhere else', async () => {
+    const page = await open();
+    await page.getByRole('button', { name: 'Cut off n3' }).click();
+    await card(page, 'n3').getByRole('alert').getByText('not now').waitFor();
+    expect(await page.getByRole('alert').count()).toBe(1);
+  });
+
+  it('that are past leave the banner green and the cards unmarked, and a headline quotes no error', async () => {
+    const cause = 'Requests have failed repeatedly on n1. The last error: ECONNRESET.';
+    const findings = [{ code: 'REQUESTS_FAIL', nodes: ['n1'], isPast: true, cause }];
+    gateway.diagnosis = { verdict: 'recovered', findings };
+    const page = await open();
+    const headline = await page.locator('.verdict.tone-good [data-finding] summary').textContent();
+    expect(headline?.trim()).toBe('earlier Requests have failed repeatedly on n1.');
+    expect(await card(page, 'n1').locator('.badge').count()).toBe(0);
   });
 
   it('kill a worker of the demo, and show how the job, the registry and the requests react', async () => {

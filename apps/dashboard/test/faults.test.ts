@@ -134,7 +134,7 @@ describe.runIf(process.env.SYNOD_LONG)(`faults with ${engine} (needs --long)`, (
     const id = await nodeWith('follower');
     await dragToSide(page, id);
     await page.getByLabel('with stale reads').check();
-    await appears('[data-history="not linearizable"]', 'which no order of the operations explains');
+    await appears('.is-violation', 'which no order of the operations explains');
     await appears('[data-chart="Lag"] li', new RegExp(`${id} [1-9]\\d`));
     const points = async () => Number(await page.locator('[data-chart="Lag"]').getAttribute('data-points'));
     const before = await points();

@@ -170,8 +170,10 @@ export interface ResultsDocument {
   readonly delivered: number;
   /** Delivered results that were not the next in order. Anything but 0 is a bug. */
   readonly misdelivered: number;
-  /** Results of the worker's latest process that are not delivered yet. */
+  /** Results that the running worker has not delivered yet. */
   readonly waiting: number;
+  /** Results that were still waiting when their process ended or their stream failed. */
+  readonly lost: number;
   /** Packets that injected faults have dropped, including acknowledgements. */
   readonly dropped: number;
   /** Packets in which injected faults have flipped a bit. */

@@ -7,11 +7,13 @@ import type { NodeId } from '@synod/core';
 import { isLoopback } from '@synod/core/toolkit';
 import {
   checkHost,
+  errorDocument,
   type HttpAnswer,
   type HttpRequest,
   type HttpRoute,
   json,
   RestError,
+  restErrorOf,
   route,
 } from '@synod/etcd-server/internal/http';
 import type { EventFeed } from '@synod/telemetry/internal';
@@ -30,12 +32,48 @@ type FaultParts = Pick<GatewayOptions, 'faults' | 'host' | 'security' | 'process
 export function faultRoutes(parts: FaultParts, checkNode: (id: NodeId) => void): readonly HttpRoute[] {
   return [
     route('GET', '/v1/faults', 'operator', (request) => list(authorize(parts, request))),
-    route('POST', '/v1/faults', 'operator', (request) => inject(parts, request)),
+    route(
+      'POST',
+      '/v1/faults',
+      'operator',
+      answering((request) => inject(parts, request)),
+    ),
     route('DELETE', '/v1/faults', 'operator', (request) => heal(parts, request)),
-    route('DELETE', '/v1/faults/*', 'operator', (request) => heal(parts, request, request.rest)),
-    route('POST', '/v1/faults/*', 'operator', (request) => killOrRestart(parts, request, checkNode)),
-    route('POST', '/v1/workers', 'operator', (request) => balanceWorkers(parts, request)),
+    route(
+      'DELETE',
+      '/v1/faults/*',
+      'operator',
+      answering((request) => heal(parts, request, request.rest)),
+    ),
+    route(
+      'POST',
+      '/v1/faults/*',
+      'operator',
+      answering((request) => killOrRestart(parts, request, checkNode)),
+    ),
+    route(
+      'POST',
+      '/v1/workers',
+      'operator',
+      answering((request) => balanceWorkers(parts, request)),
+    ),
   ];
+}
+
+/**
+ * Returns the refusal of an impossible change as an ordinary answer. The server counts thrown errors as failed requests
+ * of clients, and the diagnosis would report them.
+ */
+function answering(handler: (request: HttpRequest) => HttpAnswer | Promise<HttpAnswer>) {
+  return async (request: HttpRequest): Promise<HttpAnswer> => {
+    try {
+      return await handler(request);
+    } catch (error) {
+      const refused = restErrorOf(error);
+      if (refused.code !== 'INVALID_ARGUMENT' && refused.code !== 'UNSUPPORTED') throw error;
+      return json(errorDocument(refused), refused.status);
+    }
+  };
 }
 
 /** Throws unless the request may inject faults. Its token, if one is required, was checked by the HTTP server. */

@@ -89,6 +89,8 @@ export class DemoWorkers {
 
   /** Returns what the dashboard shows. */
   document(): WorkersDocument {
+    for (const { process, results } of this.all.values())
+      if (process.document().state !== 'running') results.workerEnded();
     const workers = [...this.all].map(([id, worker]) => ({
       id,
       process: worker.process.document(),

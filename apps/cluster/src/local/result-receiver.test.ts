@@ -57,6 +57,16 @@ it.each([
   },
 );
 
+it('counts the waiting results of a worker as lost when it ends or starts again', async () => {
+  const { receiver, startWorker } = await listen();
+  receiver.faults = [{ type: 'drop-results', nodes: [], amount: 100 }];
+  startWorker()(3);
+  startWorker()(2);
+  expect(receiver.document()).toMatchObject({ waiting: 2, lost: 3 });
+  receiver.workerEnded();
+  expect(receiver.document()).toMatchObject({ waiting: 0, lost: 5 });
+});
+
 it('refuses results beyond the buffer of the stream', async () => {
   const { receiver, startWorker } = await listen();
   startWorker()(1100);

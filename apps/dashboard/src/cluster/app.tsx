@@ -87,8 +87,10 @@ function Panels({ state, cluster }: PanelsProperties) {
       {cluster.workers && (
         <WorkersPanel document={cluster.workers} control={control} isOutdated={isOutdated} />
       )}
-      {cluster.gateway.faultsEnabled && <FaultBar nodes={local.map(({ id }) => id)} control={control} />}
-      <NetworkMap cluster={cluster} findings={diagnosis?.findings ?? []} control={control} />
+      {cluster.gateway.faultsEnabled && (
+        <FaultBar nodes={local.map(({ id }) => id)} control={control.at('faults')} />
+      )}
+      <NetworkMap cluster={cluster} findings={diagnosis?.findings ?? []} control={control.at('map')} />
       <ChartsPanel samples={samples} nodes={cluster.nodes.map(({ id }) => id)} />
       <EventTimeline items={state.timeline} isStreamed={state.streaming} />
       <BalancerPanel cluster={cluster} samples={samples} />
@@ -139,7 +141,7 @@ function Nodes({ state, cluster, control }: PanelsProperties & { readonly contro
             copies={copies}
             isLost={linkOf(state) === 'lost'}
             findings={state.diagnosis?.findings ?? []}
-            control={control}
+            control={control.at(node.id)}
           />
         ))}
       </ul>

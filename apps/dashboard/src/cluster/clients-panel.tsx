@@ -1,18 +1,13 @@
 /** Panel that runs concurrent clients, and shows whether their history is linearizable. */
 
-import {
-  checkHistory,
-  type Operation,
-  type RegisterInput,
-  type RegisterValue,
-  register,
-  type Verdict,
-} from '@synod/linearizability';
+import { checkHistory, type RegisterInput, register, type Verdict } from '@synod/linearizability';
 import { useEffect, useState } from 'preact/hooks';
 import { Checkbox } from '../components/fields.js';
 import { StatusMark } from '../components/marks.js';
 import { formatCount, formatLatency } from '../formatting.js';
 import { type KeyValueRequest, type KeyValueResult, requestKey } from '../gateway/gateway-requests.js';
+import { type ClientOperation, explainViolation, stepsMax, type Violation } from './violation.js';
+import { ViolationPanel } from './violation-panel.js';
 
 const verdicts = {
   none: { tone: 'unknown', label: 'Consistency test' },
@@ -31,30 +26,32 @@ export function ClientsPanel() {
   const verdict = report === undefined || report.succeeded === 0 ? 'none' : report.verdict;
   const { tone, label } = verdicts[verdict];
   return (
-    <section class="panel is-clients" aria-label="Clients" data-history={verdict}>
-      <div class={`status-line tone-${tone}`}>
-        <StatusMark tone={tone} />
-        <h2 aria-live="polite">{label}</h2>
-        <p>
-          {report === undefined
-            ? 'Select “steady traffic” to run it with three clients.'
-            : describeTraffic(report)}
-        </p>
-      </div>
-      <div class="client-options">
-        <Checkbox
-          label="steady traffic"
-          hint="Three clients write and read a key below demo/, about 25 times per second."
-          state={[isOn, setOn]}
-        />
-        <Checkbox
-          label="with stale reads"
-          hint="Stale reads are not linearizable. Partition a node to see the check fail."
-          state={[isStale, setStale]}
-        />
-      </div>
-      {report?.violation !== undefined && <p class="refusal">{report.violation}</p>}
-    </section>
+    <>
+      <section class="panel is-clients" aria-label="Clients" data-history={verdict}>
+        <div class={`status-line tone-${tone}`}>
+          <StatusMark tone={tone} />
+          <h2 aria-live="polite">{label}</h2>
+          <p>
+            {report === undefined
+              ? 'Select “steady traffic” to run it with three clients.'
+              : describeTraffic(report)}
+          </p>
+        </div>
+        <div class="client-options">
+          <Checkbox
+            label="steady traffic"
+            hint="Three clients write and read a key below demo/, about 25 times per second."
+            state={[isOn, setOn]}
+          />
+          <Checkbox
+            label="with stale reads"
+            hint="Stale reads are not linearizable. Partition a node to see the check fail."
+            state={[isStale, setStale]}
+          />
+        </div>
+      </section>
+      {report?.violation !== undefined && <ViolationPanel violation={report.violation} />}
+    </>
   );
 }
 
@@ -95,8 +92,8 @@ export interface TrafficReport {
   longestGapMs: number;
   /** The worst verdict of all histories. */
   verdict: Verdict;
-  /** Describes the first response that made a history non-linearizable. */
-  violation?: string;
+  /** The first answer that made a history non-linearizable. */
+  violation?: Violation | undefined;
 }
 
 /** Options of {@link SteadyTraffic}. */
@@ -110,7 +107,7 @@ export interface TrafficOptions {
 /** The requests for one key. */
 interface Round {
   readonly key: string;
-  readonly history: Map<number, Operation<RegisterInput, RegisterValue>>;
+  readonly history: Map<number, ClientOperation>;
   started: number;
   pending: number;
 }
@@ -122,7 +119,6 @@ interface Round {
 const clients = 3;
 const pauseMs = 100;
 const requestsPerKey = 100;
-const stepsMax = 50_000;
 
 /**
  * Concurrent clients that write and read one key, and check after each response that their history is linearizable.
@@ -162,7 +158,7 @@ export class SteadyTraffic {
     const value = String(id);
     const input: RegisterInput = isWrite ? { type: 'write', value } : { type: 'read' };
     const call = {
-      process,
+      process: process + 1,
       input,
       output: undefined,
       calledAt: performance.now(),
@@ -180,10 +176,11 @@ export class SteadyTraffic {
         ...call,
         output: result.type === 'done' ? result.value : null,
         returnedAt: performance.now(),
+        node: result.node,
       });
     else if (result.effect === 'none') history.delete(id);
     this.#count(isWrite, result.type !== 'problem');
-    this.#check(round, result);
+    this.#check(round);
     if (round !== this.#round && round.pending === 0) await request({ operation: 'delete', key });
   }
 
@@ -194,12 +191,12 @@ export class SteadyTraffic {
     if (isWrite && hasSucceeded) this.#writtenAtMs = performance.now();
   }
 
-  #check({ key, history }: Round, last: KeyValueResult): void {
+  #check({ key, history }: Round): void {
     const report = this.#report;
     if (report.verdict === 'not linearizable') return;
-    const { verdict } = checkHistory(register(), [...history.values()], { stepsMax });
-    if (verdict !== 'linearizable') report.verdict = verdict;
-    if (verdict === 'not linearizable') report.violation = describeViolation(key, last);
+    const result = checkHistory(register(), [...history.values()], { stepsMax });
+    if (result.verdict !== 'linearizable') report.verdict = result.verdict;
+    report.violation = explainViolation(key, result);
   }
 }
 
@@ -210,12 +207,4 @@ function newRound(): Round {
     started: 0,
     pending: 0,
   };
-}
-
-/** Describes a violation. It blames the newest response (`last`), because earlier checks found no violation. */
-function describeViolation(key: string, last: KeyValueResult): string {
-  if (last.type === 'problem')
-    return `A write of ${key} was reported to have had no effect, but its value was read.`;
-  const value = last.type === 'done' ? `"${last.value}"` : '"not found"';
-  return `${last.node ?? 'A node'} answered ${value} for ${key}, which no order of the operations explains.`;
 }

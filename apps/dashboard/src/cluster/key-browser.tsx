@@ -12,7 +12,8 @@ import type {
 import { useId, useState } from 'preact/hooks';
 import { type Columns, ModalDialog, ScrollBox, Table } from '../components/containers.js';
 import { Refusal, TextField } from '../components/fields.js';
-import { formatCount, shorten } from '../formatting.js';
+import { WholeText } from '../components/whole-text.js';
+import { formatCount } from '../formatting.js';
 import type { JobsDocument } from '../gateway/documents.js';
 import { type Polled, read, usePolled } from '../gateway/polling.js';
 
@@ -23,8 +24,12 @@ const revision = ({ modRevision = 0 }: KeyRow) => formatCount(modRevision);
 const version = (row: KeyRow) => row.version && formatCount(row.version);
 const lease = (row: KeyRow) => row.lease;
 const value = (row: KeyRow) =>
-  row.type === 'delete' ? <span class="kind">deleted</span> : shown(row.value, row.valueBase64);
-const name = (row: KeyRow) => shown(row.key, row.keyBase64);
+  row.type === 'delete' ? (
+    <span class="kind">deleted</span>
+  ) : (
+    <WholeText title="Value" text={textOf(row.value, row.valueBase64)} />
+  );
+const name = (row: KeyRow) => textOf(row.key, row.keyBase64);
 
 /** Content of the dialog for keys. */
 export function KeyBrowser() {
@@ -34,9 +39,21 @@ export function KeyBrowser() {
   const changes = useChanges(prefix);
   const leases = usePolled<LeasesDocument>('v1/leases');
   const key = (row: KeyName) => (
-    <button type="button" aria-haspopup="dialog" title="Show the history" onClick={() => select(row)}>
-      {name(row)}
-    </button>
+    <WholeText
+      title="Key"
+      text={name(row)}
+      wrap={(shown) => (
+        <button
+          type="button"
+          class="history-button"
+          aria-haspopup="dialog"
+          title="Show the history"
+          onClick={() => select(row)}
+        >
+          {shown}
+        </button>
+      )}
+    />
   );
   return (
     <div class="key-browser">
@@ -71,11 +88,8 @@ export function KeyBrowser() {
         empty="There are no leases."
       />
       {selected !== undefined && (
-        <ModalDialog
-          title={`History of ${name(selected)}`}
-          closeLabel="Back"
-          onClose={() => select(undefined)}
-        >
+        <ModalDialog title="History" closeLabel="Back" onClose={() => select(undefined)}>
+          <WholeText title="Key" text={name(selected)} />
           <History url={historyUrl(selected)} />
         </ModalDialog>
       )}
@@ -187,8 +201,8 @@ function useChanges(prefix: string): Polled<CollectedChanges> {
 }
 
 /** Returns a key or a value for display. */
-function shown(text: string | undefined, base64: string | undefined): string {
-  return shorten((text ?? `base64 ${base64}`).slice(0, 500), 200);
+function textOf(text: string | undefined, base64: string | undefined): string {
+  return text ?? `base64 ${base64}`;
 }
 
 /** Returns the URL of the history of a key. The key may contain arbitrary bytes. */

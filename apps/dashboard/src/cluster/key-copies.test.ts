@@ -33,12 +33,12 @@ it.each([
   expect([...copies.byNode.values()].map((copy) => isOutOfDate(copy, copies))).toEqual([expected, false]);
 });
 
-it('shortens long values, and describes those without text', async () => {
+it('keeps long values whole, and describes those without text', async () => {
   const notText = { revision: 2, changes: [{ type: 'put', modRevision: 2, valueBase64: '/w==' }] };
   const values = ['ü'.repeat(5000), 'a\nb', '', '\0\x01'].map((value) => put(2, 2, value));
   const { byNode } = await readWith([...values, notText, absent(2)]);
   expect([...byNode.values()].map(({ text }) => text)).toEqual([
-    `${'ü'.repeat(199)}…`,
+    'ü'.repeat(5000),
     'a\nb',
     'empty',
     'binary, 2 bytes',

@@ -6,14 +6,14 @@
  */
 import type { HistoryDocument } from '@synod/telemetry/internal';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { formatAmount, shorten } from '../formatting.js';
+import { formatAmount } from '../formatting.js';
 import { mayRead } from '../gateway/cluster-view.js';
 import type { ClusterDocument } from '../gateway/documents.js';
 import { read, repeat } from '../gateway/polling.js';
 
 /** What one node has stored under the key. */
 export interface KeyCopy {
-  /** The start of the value, or a description if there is no text to show. */
+  /** The value, or a description if there is no text to show. */
   readonly text: string;
   readonly isDescription: boolean;
   readonly bytes: number;
@@ -38,7 +38,6 @@ const pollMs = 500;
 const timeoutMs = 2000;
 /** Large values are read less often, so that the reads put little load on the nodes. */
 const bytesPerSecondMax = 200_000;
-const charactersMax = 200;
 /** Errors that every further read would get too. `synod explain` would report the repeated refusals. */
 const refusalCodes = /^(UNAUTHORIZED|INVALID_ARGUMENT)$|TOO_LARGE$/;
 
@@ -115,7 +114,7 @@ function copyOf({ changes: [latest], revision }: HistoryDocument): KeyCopy {
   // Valid UTF-8 counts as binary too if it has control characters other than white space.
   if (value === undefined || /(?!\s)\p{Cc}/u.test(value))
     return { ...stored, text: `binary, ${formatAmount(bytes, 'byte')}` };
-  return { ...stored, text: shorten(value, charactersMax), isDescription: false };
+  return { ...stored, text: value, isDescription: false };
 }
 
 /**

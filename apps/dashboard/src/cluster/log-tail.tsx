@@ -5,6 +5,7 @@ import { formatBallot } from '@synod/paxos';
 import { useState } from 'preact/hooks';
 import { type Columns, Panel, ScrollBox, Table } from '../components/containers.js';
 import { Checkbox } from '../components/fields.js';
+import { WholeText } from '../components/whole-text.js';
 import { formatCount, formatTimeOfDay } from '../formatting.js';
 import { engineOf, mayRead } from '../gateway/cluster-view.js';
 import type { ClusterDocument, LogDocument, LogEntryDocument } from '../gateway/documents.js';
@@ -58,10 +59,10 @@ function columnsOf(engine: EngineKind | undefined): Columns<LogEntryDocument> {
     index: ({ index }) => formatCount(index),
     [termNoun]: ({ term }) => term && termNumber(term),
     entry: ({ kind, summary }) => (
-      <code title={summary}>
+      <span class="log-entry">
         {kind !== 'command' && <span class="kind">{kind === 'noop' ? 'no-op' : kind}</span>}
-        {summary}
-      </code>
+        <WholeText title="Entry" text={summary} />
+      </span>
     ),
     time: ({ timeMs }) => formatTimeOfDay(timeMs),
   };

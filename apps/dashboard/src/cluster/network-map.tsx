@@ -6,6 +6,7 @@
 import type { TargetedPointerEvent } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { Panel } from '../components/containers.js';
+import { Refusal } from '../components/fields.js';
 import { type DisplayedState, displayedStateOf, RoleMark } from '../components/marks.js';
 import { linkBetween } from '../gateway/cluster-view.js';
 import type { ClusterDocument, Finding, NodeViewDocument } from '../gateway/documents.js';
@@ -65,6 +66,7 @@ export function NetworkMap({ cluster, findings, control }: NetworkMapProperties)
             onMove={(isPartitioned) => void move(place.node.id, isPartitioned)}
           />
         ))}
+        <Refusal problem={control.problem} />
       </div>
     </Panel>
   );

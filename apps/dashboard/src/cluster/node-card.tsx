@@ -6,7 +6,9 @@
 import type { EngineStatus, PeerProgress } from '@synod/core';
 import { Button } from '../components/button.js';
 import { ScrollBox } from '../components/containers.js';
+import { Refusal } from '../components/fields.js';
 import { displayedStateOf, RoleMark, stateLabels } from '../components/marks.js';
+import { WholeText } from '../components/whole-text.js';
 import { formatBallots, formatBytes, formatCount, formatDuration, formatTerm } from '../formatting.js';
 import { linkBetween } from '../gateway/cluster-view.js';
 import type { ClusterDocument, Finding, NodeViewDocument } from '../gateway/documents.js';
@@ -40,7 +42,7 @@ export function NodeCard({
   const status = node.status?.engine;
   const displayedState = displayedStateOf(node, control.active, findings);
   const ownFindings = findings.filter(
-    ({ nodes }) => node.reachable && nodes.length === 1 && nodes[0] === node.id,
+    ({ nodes, isPast }) => !isPast && node.reachable && nodes.length === 1 && nodes[0] === node.id,
   );
   const isOutdated = displayedState === 'leader' && cluster.leader !== node.id;
   const isLastKnown = isLost || !node.reachable || displayedState === 'paused';
@@ -94,7 +96,7 @@ export function NodeCard({
         </ScrollBox>
       </div>
       <div class="node-foot">
-        <span class="process">{describeProcess(node)}</span>
+        <WholeText class="process" title="Process" text={describeProcess(node)} isProse />
         {cluster.gateway.faultsEnabled && node.process !== undefined && (
           <span class="toolbar">
             <CutOffButton node={node} control={control} />
@@ -102,6 +104,7 @@ export function NodeCard({
             <ProcessButton id={node.id} process={node.process} control={control} />
           </span>
         )}
+        <Refusal problem={control.problem} />
       </div>
     </li>
   );
@@ -113,15 +116,11 @@ function Copy({ id, copies }: { readonly id: string; readonly copies: KeyCopies 
   const placeholder = copies.isRefused ? 'no access' : 'unknown';
   return (
     <p class={`copy ${isOld ? 'is-out-of-date' : ''}`}>
-      <code class="copy-key" title={copies.key}>
-        {copies.key}:
-      </code>{' '}
+      <WholeText class="copy-key" title="Key" text={copies.key} />:{' '}
       {copy === undefined || copy.isDescription ? (
         <em class="copy-value">{copy?.text ?? placeholder}</em>
       ) : (
-        <code class="copy-value" title={copy.text}>
-          {copy.text}
-        </code>
+        <WholeText class="copy-value" title={`Value on ${id}`} text={copy.text} />
       )}{' '}
       {(isOld || copy?.isLastKnown) && <span class="copy-state">{isOld ? 'out of date' : 'last known'}</span>}
     </p>
@@ -193,14 +192,11 @@ function PeerLine({ peer, lastIndex, isCutOff }: PeerLineProperties) {
     <li class="peer">
       {peer.id}
       <span class={`share-bar is-${peer.state}`} style={{ '--share': `${100 * filled}%` }} />
-      <span class="peer-text">
-        {isCutOff ? 'not connected' : describeLag(peer, behind)}
-
-        <span class="peer-more">
-          {' '}
-          · {peer.state} · match {formatCount(peer.matchIndex)} · next {formatCount(peer.nextIndex)}
-        </span>
-      </span>
+      <WholeText
+        title={`Replication to ${peer.id}`}
+        text={`${isCutOff ? 'not connected' : describeLag(peer, behind)} · ${peer.state} · match ${formatCount(peer.matchIndex)} · next ${formatCount(peer.nextIndex)}`}
+        isProse
+      />
     </li>
   );
 }

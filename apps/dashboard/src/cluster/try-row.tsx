@@ -2,14 +2,15 @@
 
 import { useEffect, useState } from 'preact/hooks';
 import { Button } from '../components/button.js';
-import { ScrollBox } from '../components/containers.js';
 import { Checkbox, TextField } from '../components/fields.js';
-import { formatCount, formatLatency, shorten } from '../formatting.js';
+import { WholeText } from '../components/whole-text.js';
+import { formatCount, formatLatency } from '../formatting.js';
 import type { ExplainDocument } from '../gateway/documents.js';
 import {
   type KeyValueAnswer,
   type KeyValueResult,
   type Operation,
+  problemOfKey,
   type RequestProblem,
   requestKey,
 } from '../gateway/gateway-requests.js';
@@ -17,29 +18,34 @@ import {
 interface TryRowProperties {
   readonly verdict: ExplainDocument['verdict'] | undefined;
   readonly initialKey: string;
-  /** Called with the key of each request, unless it is empty. */
+  /** Called with the key of each request, unless it cannot be sent. */
   readonly onKey: (key: string) => void;
   /** Called after a get that the user was allowed to make. */
   readonly onRead: () => void;
 }
+
+/** A request that has no answer yet. */
+type Pending = Pick<KeyValueAnswer, 'operation' | 'key'>;
+
+const pendingVerbs = { put: 'Putting', get: 'Getting', delete: 'Deleting' } as const;
 
 /** Row for requests to the cluster. */
 export function TryRow({ verdict, initialKey, onKey, onRead }: TryRowProperties) {
   const [key, setKey] = useState(initialKey);
   const [value, setValue] = useState('teal');
   const [isStale, setStale] = useState(false);
-  const [running, setRunning] = useState<Operation>();
+  const [running, setRunning] = useState<Pending>();
   const [result, setResult] = useState<KeyValueResult>();
 
   // Clear the error once the cluster has recovered, unless the failed request may have taken effect.
   useEffect(() => {
-    if (verdict === 'healthy' || verdict === 'degraded')
+    if (verdict !== undefined && verdict !== 'unavailable' && verdict !== 'changing')
       setResult((last) => (last?.type === 'problem' && last.effect === 'none' ? undefined : last));
   }, [verdict]);
 
   async function run(operation: Operation): Promise<void> {
-    setRunning(operation);
-    if (key !== '') onKey(key);
+    setRunning({ operation, key });
+    if (problemOfKey(key) === undefined) onKey(key);
     const consistency = isStale ? 'stale' : 'linearizable';
     const received = await requestKey({ operation, key, value, consistency });
     setRunning(undefined);
@@ -49,7 +55,7 @@ export function TryRow({ verdict, initialKey, onKey, onRead }: TryRowProperties)
 
   return (
     <div class="panel is-try">
-      <h3 id="try-title">Try it</h3>
+      <h3>Try it</h3>
       <form
         class="try"
         onSubmit={(event) => {
@@ -77,11 +83,20 @@ export function TryRow({ verdict, initialKey, onKey, onRead }: TryRowProperties)
         </div>
       </form>
       <div class="request-result" role="status" aria-live="polite" aria-busy={running !== undefined}>
-        <ScrollBox labelledBy="try-title">
-          <Result result={result} />
-        </ScrollBox>
+        {running === undefined ? <Result result={result} /> : <Waiting request={running} />}
       </div>
     </div>
+  );
+}
+
+function Waiting({ request: { operation, key } }: { readonly request: Pending }) {
+  return (
+    <>
+      <p class="outcome is-pending">
+        {pendingVerbs[operation]} <WholeText title="Key" text={key} />
+      </p>
+      <p class="facts">Waiting for the cluster to answer…</p>
+    </>
   );
 }
 
@@ -109,13 +124,13 @@ function Result({ result }: { readonly result: KeyValueResult | undefined }) {
 }
 
 function Outcome({ result }: { readonly result: KeyValueAnswer }) {
-  const key = <code>{shorten(result.key, 40)}</code>;
+  const key = <WholeText title="Key" text={result.key} />;
   if (result.type === 'missing' || result.deleted === 0) return <p class="outcome">Key not found: {key}</p>;
   if (result.operation === 'delete') return <p class="outcome">Deleted {key}</p>;
   return (
     <p class="outcome">
       {result.operation === 'put' ? 'Put' : 'Got'} {key} ={' '}
-      <code title={result.value}>{shorten(result.value ?? '', 40)}</code>
+      {result.value ? <WholeText title="Value" text={result.value} /> : <em>empty</em>}
     </p>
   );
 }

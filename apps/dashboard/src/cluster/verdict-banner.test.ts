@@ -13,27 +13,18 @@ it('lists critical findings first, and otherwise keeps their order', () => {
 });
 
 it.each([
-  ['critical', 'node down'],
-  ['warning', 'node restarted'],
-])('labels a %s NODE_DOWN as "%s"', (severity, label) => {
-  const finding = { code: 'NODE_DOWN', severity } as Finding;
+  [false, 'node down'],
+  [true, 'earlier'],
+])('labels NODE_DOWN with isPast %s as "%s"', (isPast, label) => {
+  const finding = { code: 'NODE_DOWN', isPast } as Finding;
   expect(FindingBadge({ finding }).props.children).toBe(label);
 });
 
-const sentenceOf = (length: number) => `${'x'.repeat(length - 1)}.`;
-
-it.each<[string, string[], string[]]>([
-  ['160 characters', [sentenceOf(100), sentenceOf(59)], []],
-  ['161 characters', [sentenceOf(100)], [sentenceOf(60)]],
-  ['a short sentence after a folded one', [sentenceOf(100)], [sentenceOf(100), sentenceOf(10)]],
-  ['numbers and addresses', [sentenceOf(140)], ['10.0.0.7 has waited for 2.5 s.']],
-])('keeps whole sentences in the headline and folds the rest: %s', (_, shown, folded) => {
-  expect(splitHeadline([...shown, ...folded].join(' '))).toEqual([shown.join(' '), folded]);
-});
-
-it('cuts a first sentence that is too long after a word, and keeps it whole in the rest', () => {
-  const sentences = [`${'x'.repeat(150)} ${sentenceOf(20)}`, sentenceOf(10)];
-  expect(splitHeadline(sentences.join(' '))).toEqual([`${'x'.repeat(150)}…`, sentences]);
+it.each([
+  ['a long sentence', `${'x '.repeat(200)}x.`, ['The last error: y.']],
+  ['numbers and addresses', '10.0.0.7 has waited for 2.5 s.', ['It waits.', 'It waits again.']],
+])('keeps the first sentence whole in the headline, and folds the rest: %s', (_, shown, folded) => {
+  expect(splitHeadline([shown, ...folded].join(' '), 1)).toEqual([shown, folded]);
 });
 
 function findingsIn(children: ComponentChildren): unknown[] {

@@ -5,9 +5,10 @@
  */
 import { Button } from '../components/button.js';
 import { Panel } from '../components/containers.js';
-import { Select } from '../components/fields.js';
+import { Refusal, Select } from '../components/fields.js';
 import { PackageName, RoleMark } from '../components/marks.js';
 import { TrafficReason } from '../components/traffic-reason.js';
+import { WholeText } from '../components/whole-text.js';
 import { formatAmount, formatCount, formatLatency } from '../formatting.js';
 import type {
   ResultsDocument,
@@ -54,7 +55,7 @@ export function WorkersPanel({ document: polled, control, isOutdated }: Registry
   ];
   return (
     <Panel name="workers" title="Workers" note={note.join(' · ')}>
-      <Strategies document={document} control={control} />
+      <Strategies document={document} control={control.at('strategies')} />
       <ul class="workers">
         {workers.map((worker) => (
           <Worker
@@ -62,11 +63,11 @@ export function WorkersPanel({ document: polled, control, isOutdated }: Registry
             worker={worker}
             isOutdated={isOutdated}
             document={document}
-            control={control}
+            control={control.at(worker.id)}
           />
         ))}
       </ul>
-      <Results document={document} control={control} />
+      <Results document={document} control={control.at('results')} />
     </Panel>
   );
 }
@@ -98,6 +99,7 @@ function Strategies({ document: { balancing, workers }, control }: WorkersProper
       ) : (
         <p aria-live="polite">{effect}</p>
       )}
+      <Refusal problem={control.problem} />
     </section>
   );
 }
@@ -126,10 +128,12 @@ function Worker({
         </span>
         <ProcessButton id={id} process={process} control={control} />
       </div>
-      <span class="panel-note">
-        {isOutdated && <em>last known: </em>}
-        {registration}
-      </span>
+      <WholeText
+        class={`panel-note ${isOutdated ? 'is-outdated' : ''}`}
+        title="Registration"
+        text={`${isOutdated ? 'last known: ' : ''}${registration}`}
+        isProse
+      />
       <span class="worker-share">
         {latencyMs === undefined ? 'no answers' : `${formatLatency(latencyMs)} latency`}
       </span>
@@ -145,6 +149,7 @@ function Worker({
         ))}
       </span>
       <span class="worker-share">{formatAmount(results.delivered, 'result')}</span>
+      <Refusal problem={control.problem} />
     </li>
   );
 }
@@ -230,7 +235,9 @@ function Results({ document: { workers }, control }: WorkersProperties) {
         ))}
         <li>{total('sentAgain')} sent again</li>
         <li>{total('waiting')} waiting</li>
+        <li>{total('lost')} lost with their worker</li>
       </ul>
+      <Refusal problem={control.problem} />
     </section>
   );
 }

@@ -62,7 +62,8 @@ function EventLine({ item }: { readonly item: TimelineItem }) {
           <small>.{String(Math.floor(timeMs % 1000)).padStart(3, '0')}</small>
         </time>
         <p>
-          <b>{joinNames(nodes)}</b> {nodes.length > 1 ? sentence.pluralText : sentence.text}{' '}
+          <b>{joinNames(nodes)}</b> {nodes.length > 1 ? sentence.pluralText : sentence.text}
+          {count > 1 && ' '}
           {count > 1 && (
             <span class="repeats">
               {formatCount(count)}× since {formatTimeOfDay(item.firstTimeMs)}

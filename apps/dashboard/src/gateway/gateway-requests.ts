@@ -3,6 +3,7 @@
  * whether the operation may have taken effect.
  */
 import type { DeleteDocument, ReadDocument } from '@synod/telemetry/internal';
+import { formatCount } from '../formatting.js';
 import type { ErrorDocument } from './documents.js';
 
 /** Result of a request for a key. */
@@ -48,13 +49,17 @@ export interface KeyValueRequest {
 export const credentials: { token: string | undefined } = { token: undefined };
 
 const requestTimeoutMs = 10_000;
+/** The gateway accepts 16 KiB of URL and headers together. These limits leave room for the rest. */
+const urlLengthMax = 15_000;
+const encodedKeyLengthMax = 14_000;
 const methods = { put: 'PUT', get: 'GET', delete: 'DELETE' } as const;
 
 /** Puts, gets or deletes a key. */
 export async function requestKey(request: KeyValueRequest): Promise<KeyValueResult> {
   const { operation, key, consistency } = request;
-  const path = keyPath(key);
-  if (path === undefined) return unaddressableKey(key);
+  const problem = problemOfKey(key);
+  if (problem !== undefined) return problem;
+  const path = encodeURIComponent(key);
   const query = operation === 'get' && consistency === 'stale' ? '?consistency=stale' : '';
   const written = operation === 'put' ? (request.value ?? '') : undefined;
   const sent = await send<Partial<KeyDocument>>(`v1/kv/${path}${query}`, {
@@ -81,6 +86,8 @@ export async function send<Document>(
   init: RequestInit = {},
   timeoutMs = requestTimeoutMs,
 ): Promise<SuccessfulResponse<Document> | RequestProblem> {
+  const tooLong = problemOfLength(url.length, urlLengthMax);
+  if (tooLong !== undefined) return tooLong;
   const startedMs = performance.now();
   // `effect` says whether a failed request may have changed anything. An error response can override this default.
   const effect = (init.method ?? 'GET') === 'GET' ? 'none' : 'unknown';
@@ -122,21 +129,26 @@ export async function errorOf(response: Response): Promise<Pick<RequestProblem, 
   };
 }
 
-// Encodes a key for a URL. Returns `undefined` for `.` and `..`, because browsers resolve these path segments before
-// they send a request, even when they are percent-encoded.
-function keyPath(key: string): string | undefined {
-  if (key === '' || key === '.' || key === '..') return undefined;
-  try {
-    return encodeURIComponent(key);
-  } catch {
-    return undefined;
-  }
+/** Returns why the page cannot send a key in a URL; `undefined` if it can. */
+export function problemOfKey(key: string): RequestProblem | undefined {
+  if (key === '') return refusal('INVALID_ARGUMENT', 'The key is empty: enter at least one character.');
+  // Browsers resolve the segments `.` and `..` even when they are percent-encoded. Half a surrogate pair has no encoding.
+  if (key === '.' || key === '..' || /\p{Cs}/u.test(key))
+    return refusal(
+      'INVALID_ARGUMENT',
+      'A browser cannot send this key in a URL: use another key, or synod put.',
+    );
+  return problemOfLength(encodeURIComponent(key).length, encodedKeyLengthMax);
 }
 
-function unaddressableKey(key: string): RequestProblem {
-  const message =
-    key === ''
-      ? 'The key is empty: enter at least one character.'
-      : 'A browser cannot send this key in a URL: use another key, or synod put.';
-  return { type: 'problem', code: 'INVALID_ARGUMENT', message, effect: 'none', latencyMs: 0 };
+function problemOfLength(length: number, lengthMax: number): RequestProblem | undefined {
+  if (length <= lengthMax) return undefined;
+  return refusal(
+    'KEY_TOO_LARGE',
+    `The key is too long for this page: in a URL it takes ${formatCount(length)} characters, and at most ${formatCount(lengthMax)} fit. Use a shorter key, or a client of etcd's API.`,
+  );
+}
+
+function refusal(code: string, message: string): RequestProblem {
+  return { type: 'problem', code, message, effect: 'none', latencyMs: 0 };
 }

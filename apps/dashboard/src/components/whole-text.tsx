@@ -1,0 +1,125 @@
+/** Shows a key, a value or a reason in limited space. If it does not fit, a button opens all of it for reading and copying. */
+import { type ComponentChildren, render } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { formatAmount } from '../formatting.js';
+import { ModalDialog } from './containers.js';
+import { CopyButton } from './copy-button.js';
+
+interface WholeTextProperties {
+  readonly text: string;
+  /** What the text is, such as `Value`: the title of the dialog. */
+  readonly title: string;
+  /**
+   * Whether the text is a sentence, which wraps to as many lines as the CSS variable `--lines` allows. Other text keeps
+   * its spaces, has one line, and is shortened in the middle, because long keys often differ only at their end.
+   */
+  readonly isProse?: boolean;
+  readonly class?: string;
+  /** Wraps the visible text, for example in a link. */
+  readonly wrap?: (shown: ComponentChildren) => ComponentChildren;
+}
+
+/** More characters than any line can show. The rest stays out of the page, because a value can have megabytes. */
+const lineLengthMax = 400;
+const endLength = 6;
+
+/** The text, and the button if any of the text is hidden or replaced. */
+export function WholeText({ text, title, isProse = false, class: name = '', wrap }: WholeTextProperties) {
+  const [start, end] = isProse ? [text, ''] : lineOf(text);
+  const [clipping, isClipped] = useClipping(text);
+  const Tag = isProse ? 'span' : 'code';
+  const shown = (
+    <Tag class={isProse ? 'text-prose' : 'text-line'}>
+      <span ref={clipping}>{start}</span>
+      {end && <span>{end}</span>}
+    </Tag>
+  );
+  return (
+    <span class={`whole-text ${name}`}>
+      {wrap?.(shown) ?? shown}
+      {(isClipped || start + end !== text) && (
+        <button
+          type="button"
+          class="text-opener"
+          aria-label="Show all"
+          aria-haspopup="dialog"
+          title="Show all"
+          onClick={({ currentTarget }) => openText(currentTarget, title, text)}
+        >
+          <svg viewBox="0 0 16 16" aria-hidden="true">
+            <path d="M9 3h4v4M13 3 9 7M7 13H3V9M3 13l4-4" />
+          </svg>
+        </button>
+      )}
+    </span>
+  );
+}
+
+/** Returns the start of a text, which may be clipped, and its end, which is not. Control characters become symbols. */
+function lineOf(text: string): readonly [string, string] {
+  const kept =
+    text.length > lineLengthMax + 2 * endLength
+      ? `${text.slice(0, lineLengthMax)}…${text.slice(-2 * endLength)}`
+      : text;
+  const characters = [...kept.replace(/\p{Cc}/gu, symbolOf)];
+  const at = characters.length > 2 * endLength ? -endLength : characters.length;
+  return [characters.slice(0, at).join(''), characters.slice(at).join('')];
+}
+
+/** Unicode has a picture for each of the first 32 control characters, from U+2400. */
+function symbolOf(control: string): string {
+  const code = control.charCodeAt(0);
+  return control === '\n' ? '↵' : String.fromCharCode(code < 32 ? 0x2400 + code : 0xfffd);
+}
+
+/** Returns a reference for the element with the text, and whether the text overflows that element. */
+function useClipping(text: string) {
+  const reference = useRef<HTMLSpanElement>(null);
+  const [isClipped, setClipped] = useState(false);
+  useLayoutEffect(() => {
+    const element = reference.current;
+    if (element === null) return undefined;
+    // An observer also reports once at its start, after the layout.
+    const observer = new ResizeObserver(() => setClipped(overflows(element)));
+    observer.observe(element);
+    return () => observer.disconnect();
+  }, [text]);
+  return [reference, isClipped] as const;
+}
+
+/** Measures without the button. Otherwise a text that was once clipped would stay so, for lack of the button's room. */
+function overflows(element: HTMLElement): boolean {
+  const opener = element.closest('.whole-text')?.querySelector<HTMLElement>('.text-opener');
+  // Only a near miss is measured again, because each change of style costs a layout.
+  if (opener && element.scrollWidth - element.clientWidth < 2 * opener.offsetWidth)
+    opener.style.position = 'absolute';
+  const result = element.scrollWidth > element.clientWidth || element.scrollHeight > element.clientHeight + 1;
+  opener?.style.removeProperty('position');
+  return result;
+}
+
+/** The dialog is not a child of the button, so that it keeps its text while the row of the button changes or leaves. */
+function openText(opener: Element, title: string, text: string): void {
+  const host = (opener.closest('.embedded') ?? document.body).appendChild(document.createElement('div'));
+  function close(): void {
+    render(null, host);
+    host.remove();
+  }
+  function select(): string {
+    getSelection()?.selectAllChildren(host.querySelector('pre') ?? host);
+    return 'Selected: copy it yourself';
+  }
+  render(
+    <ModalDialog title={title} closeLabel="Close" onClose={close}>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: not every browser lets the keyboard scroll a box without it. */}
+      <pre class="text-whole" tabIndex={0}>
+        {text}
+      </pre>
+      <div class="toolbar">
+        <CopyButton label="Copy" text={text} onRefused={select} />
+        <span class="panel-note">{formatAmount([...text].length, 'character')}</span>
+      </div>
+    </ModalDialog>,
+    host,
+  );
+}
