@@ -48,6 +48,17 @@ const searches = {
   'feature flags': '/guide/feature-flags',
   'migrate from etcd': '/guide/etcd-command',
 };
+/** Queries whose first hit must be this section. */
+const firstSections = {
+  '/guide/guarantees#rules-for-safe-use': [
+    'power cut',
+    'power failure',
+    'power outage',
+    'power loss',
+    'blackout',
+  ],
+  '/guide/deployment#production-checklist': ['production checklist'],
+};
 /**
  * The basic algorithms of the six packages: an export, the page that explains it, and its usual names. The search must find
  * that page by each name, and a row of the API's front page must have the first name and a link to the export.
@@ -91,7 +102,7 @@ const pages = new Map(
   files.filter((file) => file.endsWith('.html')).map((file) => [urlOf(file), readPage(file)]),
 );
 const problems = [...pages].flatMap(([url, { links }]) => links.flatMap((link) => brokenLink(url, link)));
-problems.push(...failedSearches(), ...unlistedAlgorithms(), ...missingNotices());
+problems.push(...failedSearches(), ...failedFirstHits(), ...unlistedAlgorithms(), ...missingNotices());
 problems.push(...missingLicense(), ...missingFont(), ...missingHeaderLinks(), ...lateDiscriminants());
 
 const bytes = files.reduce((sum, file) => sum + statSync(file).size, 0);
@@ -145,6 +156,17 @@ function failedSearches() {
     if (hits.some((hit) => hit.split('#')[0] === page)) return [];
     return [`the search for "${query}" must find ${page}, but its first hits are ${hits.join(', ')}`];
   });
+}
+
+function failedFirstHits() {
+  return Object.entries(firstSections).flatMap(([section, queries]) =>
+    queries
+      .filter((query) => firstHits(query)[0] !== section)
+      .map(
+        (query) =>
+          `the search for "${query}" must find ${section} first, but finds ${firstHits(query).join(', ')}`,
+      ),
+  );
 }
 
 function unlistedAlgorithms() {

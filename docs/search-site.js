@@ -1,13 +1,5 @@
 // Runs the search of the built site, as a browser does: node docs/search-site.js "cron job" "disk full"
-import { readdirSync } from 'node:fs';
-import MiniSearch from 'minisearch';
-import { search } from './.vitepress/search.js';
-
-const chunks = new URL('.vitepress/dist/assets/chunks/', import.meta.url);
-const file = readdirSync(chunks).find((name) => name.startsWith('@localSearchIndexroot'));
-const { default: json } = await import(new URL(file, chunks));
-const { options, searchOptions } = search.miniSearch;
-const index = MiniSearch.loadJSON(json, { fields: ['title', 'titles', 'text'], searchOptions, ...options });
+const { index } = await import(new URL('.vitepress/dist/api/assets/site-search.js', import.meta.url));
 
 /** Returns the URLs of the first three hits. */
 export function firstHits(query) {

@@ -1,6 +1,6 @@
 // `npm run docs`: serves the built site on this machine. `vitepress preview` would listen on all network interfaces.
 import { once } from 'node:events';
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { fileURLToPath } from 'node:url';
 import sirv from 'sirv';
@@ -10,7 +10,14 @@ const host = '127.0.0.1';
 const usualPort = 4173;
 
 // With `dev`, it looks for a file at each request, and so finds the files of a later build.
-const server = createServer(sirv(fileURLToPath(site), { dev: true, onNoMatch: sendNotFound }));
+const sendFile = sirv(fileURLToPath(site), { dev: true, onNoMatch: sendNotFound });
+const server = createServer((request, response) => {
+  // The links of a directory's page are relative, so its address needs the final slash. GitHub Pages adds it too.
+  const [, path, query = ''] = /^((?:\/[\w-]+)+)(\?.*)?$/.exec(request.url) ?? [];
+  if (path !== undefined && existsSync(new URL(`.${path}/index.html`, site)))
+    response.writeHead(301, { location: `${path}/${query}` }).end();
+  else sendFile(request, response);
+});
 await listen(usualPort).catch(() => listen(0));
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(0));
 console.log(`\nThe documentation is at http://${host}:${server.address().port}/\nPress Ctrl-C to stop.`);

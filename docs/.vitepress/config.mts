@@ -3,6 +3,7 @@ import { defineConfig } from 'vitepress';
 import { anchorOf } from '../../.config/markdown.mjs';
 import { codeThemes, colours, footer, headerLinks, logo } from '../brand.js';
 import { writePackagePages } from '../package-pages.js';
+import { showWorkingInstall } from './install-commands.js';
 import { translateLinks, translateTagline, wrapPremiseLinks } from './links.js';
 import { notices } from './notices.js';
 import { copyReference, referenceInSearch } from './reference.js';
@@ -17,8 +18,9 @@ export default defineConfig({
   cleanUrls: true,
   // Keeps the configuration and the list of pages out of each page.
   metaChunk: true,
-  // The list of guides, which is the sidebar here, and the text that TypeDoc puts into the index of the API reference.
-  srcExclude: ['guide/README.md', 'api-index.md'],
+  // The text that TypeDoc puts into the index of the API reference.
+  srcExclude: ['api-index.md'],
+  rewrites: { 'guide/README.md': 'guide/index.md' },
   // check-site.mjs follows the links to the API reference, whose pages VitePress does not know.
   ignoreDeadLinks: [/^\/api\//],
   transformPageData: translateTagline,
@@ -33,6 +35,7 @@ export default defineConfig({
     theme: codeThemes,
     anchor: { slugify: anchorOf },
     config(markdown) {
+      markdown.use(showWorkingInstall);
       markdown.use(translateLinks);
       markdown.use(wrapPremiseLinks);
       // The search renders every page a second time, and most of that time goes into highlighting.

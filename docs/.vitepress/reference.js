@@ -1,6 +1,6 @@
 // Adds the API reference to the site. TypeDoc writes its pages as HTML into docs/api, because VitePress would take
 // minutes for a page per export. So they are copied, and added to the search. theme/index.js opens them.
-import { cpSync, readFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import MiniSearch from 'minisearch';
@@ -8,10 +8,36 @@ import { search } from './search.js';
 
 const reference = fileURLToPath(new URL('../api', import.meta.url));
 const entriesFile = path.join(reference, 'search-entries.json');
+const fields = ['title', 'titles', 'text'];
+const storeFields = ['title', 'titles'];
 
-/** Copies the pages into the built site. */
+/** Copies the pages into the built site, and gives them the site's search instead of TypeDoc's index. */
 export function copyReference({ outDir }) {
-  cpSync(reference, path.join(outDir, 'api'), { recursive: true, filter: (file) => file !== entriesFile });
+  const unused = [entriesFile, path.join(reference, 'assets', 'search.js')];
+  cpSync(reference, path.join(outDir, 'api'), { recursive: true, filter: (file) => !unused.includes(file) });
+  const assets = path.join(outDir, 'api', 'assets');
+  cpSync(
+    fileURLToPath(new URL('../node_modules/minisearch/dist/es/index.js', import.meta.url)),
+    path.join(assets, 'minisearch.js'),
+  );
+  writeFileSync(path.join(assets, 'site-search.js'), searchModule(outDir));
+}
+
+/** Returns the code of a module that exports the index of the guides' search, with the same options. */
+function searchModule(outDir) {
+  const chunks = readdirSync(path.join(outDir, 'assets', 'chunks'));
+  const chunk = chunks.find((name) => name.startsWith('@localSearchIndexroot'));
+  const { options, searchOptions } = search.miniSearch;
+  return `import MiniSearch from './minisearch.js';
+import json from '../../assets/chunks/${chunk}';
+export const index = MiniSearch.loadJSON(json, ${sourceOf({ fields, storeFields, searchOptions, ...options })});
+`;
+}
+
+function sourceOf(value) {
+  if (typeof value === 'function') return String(value);
+  if (value.constructor !== Object) return JSON.stringify(value);
+  return `{ ${Object.entries(value).map(([name, each]) => `${name}: ${sourceOf(each)}`)} }`;
 }
 
 /** Returns a plugin for Vite that extends the module with VitePress's search index. */
@@ -38,8 +64,8 @@ export function readSearchEntries() {
 function withReference(json, base) {
   const { options } = search.miniSearch;
   const index = MiniSearch.loadJSON(json, {
-    fields: ['title', 'titles', 'text'],
-    storeFields: ['title', 'titles'],
+    fields,
+    storeFields,
     processTerm: options.processTerm,
     tokenize: (text, field) => [...(field === 'title' ? [`=${text}`] : []), ...options.tokenize(text)],
   });

@@ -1,5 +1,5 @@
 // What the site's search finds, and in which order. check-site.mjs tries it with typical queries.
-import { searchWords } from './search-words.js';
+import { searchWords, sectionWords } from './search-words.js';
 
 /** Options of VitePress's local search. Functions in `miniSearch` reach the browser as text, so they use no outer names. */
 export const search = {
@@ -38,6 +38,8 @@ export const search = {
         if (/\/(guide\/(decisions|how-synod-is-tested|where-to-change-what))?#/.test(id)) return 0.5;
         // Many packages have a section "Install", but this one applies to all.
         if (id.endsWith('/getting-started#install-a-package')) return 1.5;
+        // This long section begins with the guarantee on crashes and power cuts.
+        if (id.endsWith('/guarantees#rules-for-safe-use') && /^(power|blackout)$/.test(term)) return 7;
         // The start of a page says what it is about. The codes of errors are explained in long tables.
         return titles.length === 0 || /#(errors|findings)$/.test(id) ? 2 : 1;
       },
@@ -47,6 +49,11 @@ export const search = {
 
 /** Returns the HTML of a page for the index. */
 function render(source, env, markdown) {
-  const words = searchWords[/^guide\/(.*)\.md$/.exec(env.relativePath)?.[1]] ?? '';
-  return markdown.render(source, env).replace('</h1>', `</h1>${` ${words} `.repeat(4)}`);
+  const guide = /^guide\/(.*)\.md$/.exec(env.relativePath)?.[1];
+  // The list of guides has only their titles.
+  if (guide === 'README' || guide === 'index') return '';
+  return markdown.render(source, env).replace(/<h(\d) id="([^"]+)".*?<\/h\1>/g, (heading, level, id) => {
+    const words = level === '1' ? searchWords[guide] : sectionWords[`${guide}#${id}`];
+    return heading + ` ${words ?? ''} `.repeat(4);
+  });
 }

@@ -18,7 +18,7 @@ export function load({ renderer }) {
 function entriesOf(model, urlOf) {
   const titles = [model.parent.getFullName('/')];
   const members = (model.children ?? []).filter(({ flags }) => !flags.isInherited);
-  const names = members.map(({ name }) => name).join(' ');
+  const names = [...members.map(({ name }) => name), ...variantNamesOf(model)].join(' ');
   const isMain = model.relevanceBoost > 1;
   const methods = members
     .filter((member) => member.kindOf(ReflectionKind.Method))
@@ -32,6 +32,12 @@ function entriesOf(model, urlOf) {
     { url: urlOf(model), title: model.name, titles, text: `${summaryOf(model)} ${names}`, isMain },
     ...methods,
   ];
+}
+
+/** Returns, for example, `tick` and `receive` for a union of objects with these values of `type`. */
+function variantNamesOf(model) {
+  const variants = model.type?.type === 'union' ? model.type.types : [];
+  return variants.flatMap(({ declaration }) => declaration?.children?.[0].type?.value ?? []);
 }
 
 function summaryOf(model) {

@@ -1,9 +1,10 @@
 // A TypeDoc plugin: makes its pages a part of the site, with the font and the colours of the guides, the same choice of light
-// or dark, and links to the other pages.
+// or dark, the same search, and links to the other pages.
 import { appendFileSync, copyFileSync, readFileSync } from 'node:fs';
 import * as path from 'node:path';
-import { JSX, PageEvent, RendererEvent } from 'typedoc';
+import { JSX, PageEvent, ReflectionKind, RendererEvent } from 'typedoc';
 import { colours } from '../brand.js';
+import { guideOf } from './guides.js';
 
 const guidesTheme = new URL('../node_modules/vitepress/dist/client/theme-default/', import.meta.url);
 const sixPackages = ['raft', 'paxos', 'integrity', 'balancer', 'transport-ws', 'core'];
@@ -17,6 +18,8 @@ export function load({ renderer }) {
   );
   renderer.on(PageEvent.END, simplify);
   renderer.on(PageEvent.END, removeSettings);
+  renderer.on(PageEvent.END, replaceSearch);
+  renderer.on(PageEvent.END, linkToGuide);
   renderer.on(PageEvent.END, makeLinksRelative);
   renderer.on(RendererEvent.END, ({ outputDirectory }) => writeAssets(path.join(outputDirectory, 'assets')));
 }
@@ -52,15 +55,31 @@ function removeSettings(page) {
   page.contents = page.contents.replace(/<div class="tsd-navigation settings">.*?<\/details><\/div>/s, '');
 }
 
+/** TypeDoc's script needs an element with this id. Without its own index, it leaves the hits to search-dialog.js. */
+function replaceSearch(page) {
+  page.contents = page.contents.replace(/async (src="[^"]*)search\.js"/, 'type="module" $1search-dialog.js"');
+}
+
+/** Puts links to the package's manual, and to the guide if there is one, below the title of an export. */
+function linkToGuide(page) {
+  if (page.model.kindOf(ReflectionKind.ExportContainer)) return;
+  const [name] = page.url.split('/');
+  const guide = guideOf(name, page.model.name);
+  const manual = `<a href="/packages/${name}">the package's manual</a>`;
+  const links = guide === undefined ? manual : `<a href="${guide}">the guide</a> and ${manual}`;
+  page.contents = page.contents.replace('</h1></div>', `</h1></div><p>For examples, see ${links}.</p>`);
+}
+
 /** A link that begins with a slash names a page of the site, which may be served under any path. */
 function makeLinksRelative(page) {
   const toSite = '../'.repeat(page.url.split('/').length);
   page.contents = page.contents.replaceAll(' href="/', ` href="${toSite}`);
 }
 
-/** Adds the script, and what style.css uses of the guides' theme. */
+/** Adds the scripts, and what style.css uses of the guides' theme. */
 function writeAssets(directory) {
-  copyFileSync(new URL('page-script.js', import.meta.url), path.join(directory, 'page-script.js'));
+  for (const script of ['page-script.js', 'search-dialog.js'])
+    copyFileSync(new URL(script, import.meta.url), path.join(directory, script));
   for (const font of ['inter-roman-latin.woff2', 'inter-italic-latin.woff2'])
     copyFileSync(new URL(`fonts/${font}`, guidesTheme), path.join(directory, font));
   const sheets = ['vars', 'icons'].map((name) => readFileSync(new URL(`styles/${name}.css`, guidesTheme)));

@@ -2,9 +2,9 @@
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { skipWithout } from '@synod/testing/internal/processes';
+import { cleanUp, Subprocess, skipWithout } from '@synod/testing/internal/processes';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeEach, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { accessibilityProblems } from './accessibility.js';
 import { launchBrowser } from './browser.js';
 
@@ -116,12 +116,62 @@ it('marks a package in the sidebar when a guide links to its directory', async (
   await expect.poll(markedEntries, patiently).toEqual(['@synod/raft']);
 });
 
-it("finds a union by the name of a variant in the reference's own search", async () => {
-  await page.goto(reference);
-  await page.locator('#tsd-search-status:empty').waitFor({ state: 'attached' });
+async function searchInReference(query: string): Promise<void> {
+  await page.goto(`${reference}raft/functions/createRaftEngine.html`);
   await page.getByRole('button', { name: 'Search' }).click();
-  await page.getByRole('combobox').fill('changeMembership');
-  await page.getByRole('option', { name: /core\.EngineInput$/ }).waitFor();
+  await page.getByRole('combobox').fill(query);
+}
+
+it('finds a union by the name of a variant', async () => {
+  await searchInReference('changeMembership');
+  await page.getByRole('option', { name: /core › EngineInput$/ }).waitFor();
+});
+
+it.for([
+  ['production checklist', '/guide/deployment#production-checklist'],
+  ['power outage', '/guide/guarantees#rules-for-safe-use'],
+])('has the same hits for "%s" in both parts, and Enter opens the first', async ([query = '', first]) => {
+  const links = (selector: string) =>
+    page.locator(selector).evaluateAll((all) => all.map((each) => each.getAttribute('href')));
+  await openGuide();
+  await page.getByRole('button', { name: 'Search' }).click();
+  await page.getByRole('searchbox').fill(query);
+  await page.locator('.result').first().waitFor();
+  const inGuide = await links('.result');
+  await searchInReference(query);
+  await expect.poll(() => links('#tsd-search-results a')).toEqual(inGuide);
+  await page.keyboard.press('Enter');
+  await page.waitForURL(`${origin}${first}`);
+});
+
+it('offers to copy only the install command that works', async () => {
+  const notes = fs.readFileSync(new URL('../../../packages/raft/README.md', import.meta.url), 'utf8');
+  await openGuide();
+  const copied = await page.locator('button.copy ~ pre').first().textContent();
+  expect(copied).toMatch(
+    /nothing is published/i.test(notes) ? /^npm run install-into .* raft$/ : /^npm install/,
+  );
+});
+
+it.for([
+  ['', 'deployment#production-checklist'],
+  ['guide/guarantees', 'deployment#production-checklist'],
+  ['guide/', 'getting-started'],
+  ['api/raft/functions/createRaftEngine', 'guide/raft-features'],
+  ['api/balancer/fetch/functions/balancedFetch', 'guide/balancer-manual'],
+])('links from /%s to %s', async ([from, to]) => {
+  await page.goto(`${origin}/${from}`);
+  await page.locator(`:is(#VPContent, .col-content) a[href$="${to}"]`).first().waitFor();
+});
+
+it('is served with its styles at the addresses of directories, with and without the final slash', async () => {
+  onTestFinished(cleanUp);
+  const server = new Subprocess([process.execPath, path.join(site, '../../serve-site.js')]);
+  const [, address] = await server.printed(/at (http:\S+)\//);
+  for (const directory of ['/api', '/api/raft', '/guide', '/guide/']) {
+    const { status, url } = await fetch(`${address}${directory}`);
+    expect([status, url]).toEqual([200, `${address}${directory.replace(/\/?$/, '/')}`]);
+  }
 });
 
 it.for([360, 390, 800, 1200])("fits the reference's front page and its tables into %i px", async (width) => {

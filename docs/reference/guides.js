@@ -1,0 +1,34 @@
+// The guide that explains an export. check-site.mjs follows these links.
+
+/** For each package: its guides, each with a pattern for the names of its exports. The first match counts. */
+const guides = {
+  raft: { 'raft-features': /./ },
+  paxos: { 'single-decree-paxos': /SingleDecree/, 'raft-and-paxos': /./ },
+  integrity: { checksums: /checksum|crc|frame/i, 'ack-retry': /./ },
+  balancer: {
+    balancing: /RoundRobin|LeastRequest|PeakEwma|RingHash|Maglev|PhiAccrual/,
+    'balancer-manual': /./,
+  },
+  'transport-ws': { transport: /./ },
+  core: { 'run-an-engine': /Engine|Effects|Durable/ },
+  synod: {
+    'embedded-store': /embed/i,
+    'testing-your-application': /^(play|openCluster|simulate)$/,
+    tutorial: /^(machine|open)$/,
+  },
+  'etcd-client': {
+    locks: /Lock/,
+    'cron-jobs': /Schedule/,
+    'share-work': /^Share/,
+    'feature-flags': /^(Keys|Mirror)/,
+  },
+  'etcd-server': { 'etcd-api': /./ },
+  'storage-wal': { storage: /./ },
+  telemetry: { monitoring: /./ },
+};
+
+/** Returns the address of the guide for an export of a package; undefined if only the package's manual describes it. */
+export function guideOf(packageName, exportName) {
+  const [guide] = Object.entries(guides[packageName] ?? {}).find(([, names]) => names.test(exportName)) ?? [];
+  return guide && `/guide/${guide}`;
+}
