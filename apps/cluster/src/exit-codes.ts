@@ -30,6 +30,7 @@ export const exitCodes: Readonly<Record<string, number>> = {
   LISTEN_FAILED: 14,
   INVARIANT_VIOLATION: 15,
   STORAGE_VERSION: 16,
+  UNKNOWN_COMMAND: 16,
   RECOVERY_INTERRUPTED: 17,
   // Offline tools.
   BACKUP_DAMAGED: 18,

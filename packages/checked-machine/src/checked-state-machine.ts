@@ -8,12 +8,14 @@ import {
   type Entry,
   FingerprintBuilder,
   InvalidArgumentError,
+  isSynodError,
   type LogPosition,
   logStart,
   type StateMachine,
   StateMachineError,
   type StateMachineRestore,
   type Steps,
+  type SynodError,
 } from '@synod/core';
 import { describeAsyncValue, describeThrown, isBytes } from '@synod/core/toolkit';
 
@@ -74,7 +76,8 @@ export class CheckedStateMachine<Result> {
    * @param entry - The entry of the command. The state machine gets a copy of the bytes, unless it sets
    * `readsCommandsInPlace`.
    * @returns The result of the state machine.
-   * @throws {@link StateMachineError} when the state machine throws, or returns a promise or an iterator.
+   * @throws {@link StateMachineError} when the state machine throws, or returns a promise or an iterator. Its
+   * `UnknownCommandError` is passed on unchanged.
    */
   apply(entry: Entry): Result {
     const { index, term, data } = entry;
@@ -162,7 +165,9 @@ function* checkedSteps<Result>(entry: Entry, steps: Steps<Result>): Steps<Result
   }
 }
 
-function applyFailure({ index, term, data }: Entry, cause: unknown): StateMachineError {
+function applyFailure({ index, term, data }: Entry, cause: unknown): SynodError {
+  // The state machine has no fault here, and nodes of a later release continue.
+  if (isSynodError(cause) && cause.code === 'UNKNOWN_COMMAND') return cause;
   return new StateMachineError({
     method: 'apply',
     at: { index, term },

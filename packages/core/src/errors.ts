@@ -138,6 +138,24 @@ export class DecodeError extends SynodError {
 }
 
 /**
+ * A state machine cannot read a committed command, most likely because a later release wrote it. Thrown by `apply`, it
+ * stops the node before that command, because other nodes may have applied it. Code `UNKNOWN_COMMAND`.
+ */
+export class UnknownCommandError extends SynodError {
+  /**
+   * @param index - Index of the command in the log.
+   * @param cause - Says which part of the command is unknown.
+   */
+  constructor(index: number, cause: Error) {
+    super({
+      code: 'UNKNOWN_COMMAND',
+      message: `this release does not know the committed command at index ${index} (${cause.message}): use the later release that wrote it, on the same directory. No data is lost`,
+      cause,
+    });
+  }
+}
+
+/**
  * The disk of this node is full. The request had no effect: no part of it was stored, and acknowledged data is not
  * affected. Code `STORAGE_FULL`; retry when there is space again, or immediately on another node.
  */

@@ -84,7 +84,9 @@ it('an error of the application has its name and plain properties on every node'
 });
 
 it('a log or snapshot of another format is refused', () => {
-  expect(() => new ReplicatedMachine().apply(1, Uint8Array.of(1, 5, 5, 0))).toThrow(/another release/);
+  expect(() => new ReplicatedMachine().apply(1, Uint8Array.of(1, 5, 5, 0))).toThrow(
+    expect.objectContaining({ code: 'UNKNOWN_COMMAND' }),
+  );
   const restore = new ReplicatedMachine().restore();
   for (const piece of new StateTree().snapshot({ version: 1 })) restore.write(piece);
   expect(() => restore.finish()).toThrow(/another release/);

@@ -27,7 +27,6 @@ const codesByStatus: Readonly<Record<number, readonly string[]>> = {
     'DECODE_FAILED',
     'MALFORMED_REQUEST',
     'MALFORMED_JSON',
-    'MALFORMED_COMMAND',
     'KEY_EMPTY',
     'FUTURE_REVISION',
   ],

@@ -1,8 +1,9 @@
-import { ByteWriter } from '@synod/core';
+import { ByteWriter, UnknownCommandError } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   CommandRefusedError,
+  checkCommand,
   encodeTagged,
   encodeTransaction,
   KvStateMachine,
@@ -12,10 +13,24 @@ import { anyControl, anyTransaction, encodeControl } from './support/commands.js
 import { encodeDeleteRange, encodePut } from './support/encoders.js';
 import { joined, restoreFrom } from './support/machine.js';
 
+/** Applies a command. One that would stop the node must not pass the check before a proposal, and changes nothing. */
+function outcomeOf(machine: KvStateMachine, command: Uint8Array) {
+  const before = machine.hash();
+  try {
+    return machine.apply(1, command);
+  } catch (error) {
+    if (!(error instanceof UnknownCommandError)) throw error;
+    expect(machine.hash()).toBe(before);
+    expect(() => checkCommand(command)).toThrow(expect.objectContaining({ code: 'MALFORMED_COMMAND' }));
+    return { type: 'stopped', code: error.code } as const;
+  }
+}
+
 function codeOf(command: Uint8Array): string | undefined {
   const machine = new KvStateMachine();
   const before = machine.hash();
-  const result = machine.apply(1, command);
+  const result = outcomeOf(machine, command);
+  if (result.type === 'stopped') return result.code;
   if (result.type !== 'refused') return undefined;
   expect(machine.hash()).toBe(before);
   expect(new CommandRefusedError(result.code).message.length).toBeGreaterThan(20);
@@ -23,13 +38,13 @@ function codeOf(command: Uint8Array): string | undefined {
 }
 
 describe('invalid commands', () => {
-  it('random bytes give the same result on every node, and never an exception', () => {
+  it('random bytes have the same outcome on every node', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         const one = new KvStateMachine();
         const two = new KvStateMachine();
         for (const command of [bytes, Uint8Array.of(1, 3, ...bytes)]) {
-          expect(one.apply(1, command)).toEqual(two.apply(1, command));
+          expect(outcomeOf(one, command)).toEqual(outcomeOf(two, command));
         }
         expect(one.hash()).toBe(two.hash());
       }),
@@ -37,16 +52,16 @@ describe('invalid commands', () => {
     );
   });
 
-  it('a command with a changed, missing or additional byte gives a result', () => {
+  it('a command with a changed, missing or additional byte gives a result or is unknown', () => {
     fc.assert(
       fc.property(anyTransaction, fc.nat(), fc.nat(255), (transaction, position, byte) => {
         const command = encodeTransaction(transaction);
         const changed = command.slice();
         changed[position % command.length] = byte;
         const machine = new KvStateMachine();
-        machine.apply(1, changed);
-        machine.apply(2, command.subarray(0, position % command.length));
-        expect(codeOf(Uint8Array.of(...command, byte))).toBe('MALFORMED_COMMAND');
+        outcomeOf(machine, changed);
+        outcomeOf(machine, command.subarray(0, position % command.length));
+        expect(codeOf(Uint8Array.of(...command, byte))).toBe('UNKNOWN_COMMAND');
         expect(codeOf(command.subarray(0, -1))).toBeDefined();
       }),
       { numRuns: 300 },
@@ -57,15 +72,20 @@ describe('invalid commands', () => {
     fc.assert(
       fc.property(anyControl, fc.nat(), fc.nat(255), (control, position, byte) => {
         const command = encodeTagged(encodeControl(control), { origin: 300, request: 1 });
-        expect(codeOf(command.subarray(0, position % command.length))).toBe('MALFORMED_COMMAND');
+        expect(codeOf(command.subarray(0, position % command.length))).toBe('UNKNOWN_COMMAND');
         const machine = new KvStateMachine();
         const restored = new KvStateMachine();
-        machine.apply(1, command.with(position % command.length, byte));
+        outcomeOf(machine, command.with(position % command.length, byte));
         restoreFrom(restored, joined(machine.snapshot()));
         expect([restored.hash(), restored.digest()]).toEqual([machine.hash(), machine.digest()]);
       }),
       { numRuns: 300 },
     );
+  });
+
+  it('every encoded command may be proposed', () => {
+    const commands = fc.oneof(anyTransaction.map(encodeTransaction), anyControl.map(encodeControl));
+    fc.assert(fc.property(commands, (command) => codeOf(command) !== 'UNKNOWN_COMMAND'));
   });
 
   it('a command above a limit is refused with the code of the limit', () => {
@@ -84,7 +104,7 @@ describe('invalid commands', () => {
     writer.varint(Number.MAX_SAFE_INTEGER);
     writer.varint(0);
     expect(codeOf(writer.take())).toBe('TOO_MANY_OPERATIONS');
-    expect(codeOf(Uint8Array.of(1, 3, 0, 100, 0))).toBe('MALFORMED_COMMAND');
+    expect(codeOf(Uint8Array.of(1, 3, 0, 100, 0))).toBe('UNKNOWN_COMMAND');
   });
 
   it('a command with 10,000 nested transactions is refused', () => {

@@ -59,7 +59,7 @@ it('listeners get the effects of a tagged command, and then its result, also if 
   expect(callsOf(encodePut({ key: 'a', value: '', lease: 7n }))).toEqual(['change 2', '9/1 transaction']);
   expect(callsOf(encodeRevokeLease(7n, 2))).toEqual(['9/1 LEASE_NOT_FOUND']);
   expect(callsOf(encodeRevokeLease(7n, 1))).toEqual(['lease 7 undefined', 'change 3', '9/1 done']);
-  expect(callsOf(encodeTagged(encodeCompact(2), tag))).toEqual(['9/1 MALFORMED_COMMAND']);
+  expect(() => callsOf(encodeTagged(encodeCompact(2), tag))).toThrow('command kind 5 is unknown');
   expect(callsOf(encodeSetMetadata([]))).toEqual(['metadata', '9/1 done']);
   expect(callsOf(encodePut({ key: 'a', value: '' }))).toEqual(['9/1 METADATA_CHANGED']);
   unsubscribe();

@@ -56,7 +56,9 @@ export class Lifecycle {
   /** Ends the node with a ReplicaFailedError. After any exception in the middle of a step, continuing would be unsafe. */
   fail(cause: unknown): void {
     if (this.hasEnded) return this.#noteLateError(cause);
-    this.failWith(ReplicaFailedError.of(cause));
+    // An unknown command keeps its code, because it has a remedy of its own.
+    const isUnknownCommand = isSynodError(cause) && cause.code === 'UNKNOWN_COMMAND';
+    this.failWith(isUnknownCommand ? cause : ReplicaFailedError.of(cause));
   }
 
   /** Like `fail`, but if `cause` is a SynodError, such as a storage error, `failed` rejects with it unwrapped. */

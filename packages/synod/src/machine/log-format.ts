@@ -39,7 +39,8 @@ export function encodeEntry({ previous, id, label, isFirst, isLast, part }: Entr
 /** Decodes an entry, without copying its part or decoding its label. Throws a DecodeError if it has another format. */
 export function decodeEntry(bytes: Uint8Array): Omit<Entry, 'label'> & { readonly label: Uint8Array } {
   const reader = new ByteReader(bytes);
-  if (reader.u8() !== format) throw otherFormat('the log');
+  const found = reader.u8();
+  if (found !== format) throw new DecodeError(`entry format ${found} is unknown`);
   const previous = reader.varint();
   const id = reader.varint();
   const label = reader.bytes();
@@ -65,11 +66,4 @@ export function describeEntry(entry: Uint8Array): string {
   } catch {
     return `an invalid entry of ${entry.length} bytes`;
   }
-}
-
-/** Returns the error for data that this release cannot read. */
-export function otherFormat(subject: string): DecodeError {
-  return new DecodeError(
-    `${subject} has the format of another release of synod: use the release that wrote it`,
-  );
 }

@@ -6,7 +6,8 @@ export type RefusalCode = keyof typeof refusalReasons;
 
 /** The explanation of each code. */
 export const refusalReasons = {
-  MALFORMED_COMMAND: 'the command cannot be decoded: it is damaged, or was created by a later release',
+  MALFORMED_COMMAND:
+    'the server has created a command that it cannot decode, so nothing was written: report this bug',
   REQUEST_TOO_LARGE: `the command is too large: at most ${kvLimits.requestBytesMax} bytes are allowed`,
   KEY_EMPTY: 'a key is empty: it must have at least 1 byte',
   KEY_TOO_LARGE: `a key is too large: at most ${kvLimits.keyBytesMax} bytes are allowed`,
