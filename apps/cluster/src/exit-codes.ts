@@ -35,9 +35,11 @@ export const exitCodes: Readonly<Record<string, number>> = {
   // Offline tools.
   BACKUP_DAMAGED: 18,
   TORN_TAIL: 19,
+  BACKUP_INCOMPLETE: 9,
   // A failed state machine, or a data directory of another node.
   STATE_MACHINE_FAILED: 20,
   IDENTITY_MISMATCH: 21,
+  ETCD_DATA_CONFLICT: 21,
 };
 
 /**

@@ -348,7 +348,7 @@ test('commands, offline too, and the gateway use the names of members, and pass 
   for (const command of [
     `replay ${root}/named.synodrec`,
     `wal dump ${root}/m45`,
-    `backup ${root}/offline.backup --data ${root}/m45`,
+    `backup ${root}/offline.backup --data ${root}/m45 --accept-data-loss`,
     `recover-quorum --data ${root}/m45 --members m45`,
   ]) {
     const { stdout, stderr } = await runSynod(command.split(' '));

@@ -298,6 +298,7 @@ describe('when the users change during a request', () => {
     ['election/leader', { name: key }],
     ['auth/user/list', {}],
     ['maintenance/alarm', {}],
+    ['maintenance/snapshot', {}],
     ['election/observe', { name: key }],
     ['maintenance/downgrade', {}],
     ['cluster/member/list', { linearizable: true }],
@@ -326,15 +327,12 @@ describe('when the users change during a request', () => {
     expect(execute).not.toHaveBeenCalled();
   });
 
-  it.each(['lease/keepalive', 'maintenance/snapshot'])(
-    '%s waits until a starting node has caught up',
-    async (path) => {
-      const { node, backend, call, enable } = await unsecured();
-      vi.spyOn(node, 'hasCaughtUp', 'get').mockReturnValue(false);
-      before(backend.kv, 'readable', enable);
-      expect(await call(path)).toMatchObject(invalidToken);
-    },
-  );
+  it('lease/keepalive waits until a starting node has caught up', async () => {
+    const { node, backend, call, enable } = await unsecured();
+    vi.spyOn(node, 'hasCaughtUp', 'get').mockReturnValue(false);
+    before(backend.kv, 'readable', enable);
+    expect(await call('lease/keepalive')).toMatchObject(invalidToken);
+  });
 
   it.each([
     ['kv/range', { key, range_end: btoa('b') }],

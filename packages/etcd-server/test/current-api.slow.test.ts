@@ -154,3 +154,11 @@ test('with the initial check, a member whose data differs serves nothing', async
   expect(await jsonClient(follower)('kv/put', { key })).toMatchObject(corrupt);
   expect((await get(follower, '/readyz'))[0]).toBe(503);
 });
+
+test('a member without a quorum gives no snapshot, and says what to use instead', async () => {
+  const etcd = await started({ nodes: 3, electionTimeoutMs: 200 });
+  await etcd.leader();
+  for (const node of etcd.nodes.slice(1)) await node.stop();
+  const answer = await jsonClient(etcd.nodes[0] ?? etcd)('maintenance/snapshot');
+  expect(JSON.stringify(answer)).toMatch(/BACKUP_INCOMPLETE.*recover-quorum.*backup --data/);
+}, 30_000);

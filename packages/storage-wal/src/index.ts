@@ -31,5 +31,5 @@ export type * from './inspect/inspection.js';
 export { readSalvageableWal, readWal, type WalContents } from './inspect/read-wal.js';
 export type { SectionVisitor } from './inspect/segment-walk.js';
 export type { LogChange, LogRecord } from './log/batch.js';
-export { openWalForRecovery } from './open-wal.js';
+export { openWalForRecovery, requireIdentity as readWalIdentity } from './open-wal.js';
 export * from './portable.js';

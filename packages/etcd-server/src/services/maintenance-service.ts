@@ -1,4 +1,5 @@
 /** The service `Maintenance`: status, alarms, hashes, snapshots, leadership transfer and downgrade. */
+import { isSynodError } from '@synod/core';
 import { type Call, type EtcdServices, RpcError, status, type Wire } from '@synod/etcd-client/internal/wire';
 import { anyUser, rootOnly } from '../auth/access-control.js';
 import type { OpenCall } from '../auth/open-calls.js';
@@ -51,7 +52,7 @@ export function maintenanceService(backend: Backend): EtcdServices['Maintenance'
     },
     Snapshot: snapshotHandler(
       machine,
-      (call) => backend.beforeRead(call, rootOnly, true),
+      (call) => beforeSnapshot(backend, call),
       (call, end) => backend.openCalls.follow(call, rootOnly, end),
     ),
     Downgrade: (request, call) => downgrade(backend, request, call),
@@ -119,6 +120,18 @@ async function alarm(
   changes.inFlight++;
   await backend.write(call, rootOnly, () => command, 'frees').finally(() => changes.inFlight--);
   return [{ memberID, alarm: request.alarm }];
+}
+
+/** Unlike in etcd, a snapshot waits for a read barrier, so that it contains every acknowledged write. */
+async function beforeSnapshot(backend: Backend, call: Call): Promise<void> {
+  await backend.beforeRead(call, rootOnly).catch((error: unknown) => {
+    if (!isSynodError(error) || !['NO_LEADER', 'NOT_LEADER', 'TIMED_OUT'].includes(error.code)) throw error;
+    const message =
+      `BACKUP_INCOMPLETE: no majority has confirmed that this member has every acknowledged write (${error.message}). ` +
+      'If the majority is lost for good, stop the members, and use "synod recover-quorum" or "synod backup --data"';
+    // Not `unavailable`, which clients retry without showing the message.
+    throw new RpcError(status.failedPrecondition, message, error);
+  });
 }
 
 /** The storage version of the files that are written. etcd 3.5 and 3.6 both restore them. */

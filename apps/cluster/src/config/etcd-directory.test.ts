@@ -1,0 +1,58 @@
+import * as fs from 'node:fs/promises';
+import * as path from 'node:path';
+import { writeMemberFile } from '@synod/node/internal';
+import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
+import { afterAll, expect, test } from 'vitest';
+import { readFlags } from './flags.js';
+import { readNodeOptions } from './read-node-options.js';
+
+afterAll(cleanUp);
+
+async function start(data: string, ...more: string[]) {
+  const flags = await readFlags('etcd', ['--data-dir', data, ...more], {});
+  await readNodeOptions(flags);
+  return flags.notes.join('\n');
+}
+
+async function addOwnData(data: string): Promise<void> {
+  await fs.mkdir(path.join(data, 'wal'));
+  const members = [{ id: 'a', address: 'ws://127.0.0.1:2380' }];
+  await writeMemberFile(data, { id: 'a', cluster: 'c', engine: 'raft', founders: ['a'], index: 0, members });
+}
+
+async function addEtcdData(data: string, content: string): Promise<void> {
+  await fs.rm(path.join(data, 'member'), { force: true });
+  await fs.mkdir(path.join(data, 'member'));
+  await fs.writeFile(path.join(data, 'member', 'db'), content);
+}
+
+test('a directory that an earlier build has migrated opens, and etcd can no longer start on it', async () => {
+  const data = await temporaryDirectory('member');
+  await addOwnData(data);
+  await addEtcdData(data, 'outdated');
+  await fs.mkdir(path.join(data, 'member.old'));
+  expect(await start(data)).toContain('member.old-2');
+  expect(await fs.readFile(path.join(data, 'member.old-2', 'db'), 'utf8')).toBe('outdated');
+  expect(await fs.readFile(path.join(data, 'member'), 'utf8')).toContain('synod export');
+  expect(await start(data)).toBe('');
+});
+
+test('a member that is moved into a used directory is refused until it is moved away', async () => {
+  const data = path.join(await temporaryDirectory('member'), 'new');
+  // The first start is repeated, as after a port was in use.
+  expect([await start(data), await start(data)]).toEqual(['', '']);
+  await addOwnData(data);
+  await addEtcdData(data, 'restored');
+  await expect(start(data)).rejects.toMatchObject({ code: 'ETCD_DATA_CONFLICT' });
+  await fs.rename(path.join(data, 'member'), path.join(data, 'away'));
+  expect(await start(data)).toBe('');
+  expect((await fs.stat(path.join(data, 'member'))).isFile()).toBe(true);
+});
+
+test('a node with --id does not start empty beside the data of etcd', async () => {
+  const data = await temporaryDirectory('member');
+  await addEtcdData(data, 'restored');
+  const started = start(data, '--id', 'a', '--cluster', 'c', '--peers', 'a=ws://127.0.0.1:2380');
+  await expect(started).rejects.toMatchObject({ code: 'ETCD_DATA_CONFLICT' });
+  expect(await fs.readdir(data)).toEqual(['member']);
+});

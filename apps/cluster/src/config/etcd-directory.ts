@@ -1,0 +1,75 @@
+/**
+ * The subdirectory `member`, in which etcd keeps its data. Synod reads it only at the first start, so it is outdated
+ * from then on. It is therefore replaced by a plain file, on which etcd fails to start. A second file records the
+ * replacement, so that a `member` which an operator moves there later is not mistaken for the outdated one.
+ */
+import * as fs from 'node:fs/promises';
+import * as path from 'node:path';
+import { SynodError } from '@synod/core';
+import { describeThrown } from '@synod/core/toolkit';
+import { exists, syncDirectory } from '@synod/node/internal';
+import { createDirectory, ownerOnly, retryWhileInUse } from '@synod/storage-wal';
+
+const recordName = 'member-replaced';
+const explanation =
+  'This directory belongs to Synod. The file "member" keeps etcd from starting here without the current data.\n' +
+  'To move the data to etcd, use "synod export".\n';
+
+/**
+ * Checks that a start would not ignore etcd's data.
+ *
+ * @param canImport - Whether a first start takes its data from `member`.
+ * @throws SynodError `ETCD_DATA_CONFLICT` otherwise.
+ */
+export async function checkEtcdDirectory(data: string, canImport: boolean): Promise<void> {
+  const member = path.join(data, 'member');
+  if (!(await hasEntries(member))) return;
+  const hasOwnData = await exists(path.join(data, 'wal'));
+  if (hasOwnData ? !(await exists(path.join(data, recordName))) : canImport) return;
+  const message = hasOwnData
+    ? `${member} was added after Synod had run on ${data}, and would be ignored. To serve its data, stop all members and ` +
+      `restore the snapshot into a new data directory for each. To keep the current data, move ${member} away`
+    : `${member} has data of etcd, which a node with --id would ignore: use --name and --initial-cluster, or another data directory`;
+  throw new SynodError({ code: 'ETCD_DATA_CONFLICT', message });
+}
+
+/**
+ * Replaces `member` by a file, and keeps etcd's data under another name. Call it after {@link checkEtcdDirectory}, and
+ * after any import. A later call completes an interrupted one.
+ *
+ * @returns Warnings for the operator.
+ */
+export async function replaceEtcdDirectory(data: string): Promise<readonly string[]> {
+  const member = path.join(data, 'member');
+  const notes: string[] = [];
+  if (await hasEntries(member)) {
+    let kept = `${member}.old`;
+    for (let number = 2; await exists(kept); number++) kept = `${member}.old-${number}`;
+    // The imported member ids must be durable first, because a restart could not read them again.
+    await syncDirectory(data);
+    await retryWhileInUse(() => fs.rename(member, kept));
+    notes.push(`${member} was renamed to ${kept}, because Synod does not update it. It can be deleted`);
+  }
+  try {
+    await createDirectory(data);
+    await fs.rmdir(member).catch(() => {});
+    // The record comes last. Otherwise a crash could leave it beside the outdated `member`, which would be refused.
+    for (const file of [member, path.join(data, recordName)]) {
+      if (await exists(file)) continue;
+      await fs.writeFile(file, explanation, { mode: ownerOnly.file });
+      await syncDirectory(data);
+    }
+  } catch (error) {
+    // A node must start on a full disk too. Other faults of the directory are reported when the log is opened.
+    notes.push(`${member} cannot be written, so etcd could start empty on ${data}: ${describeThrown(error)}`);
+  }
+  return notes;
+}
+
+async function hasEntries(directory: string): Promise<boolean> {
+  const isDirectory = await fs.stat(directory).then(
+    (stats) => stats.isDirectory(),
+    () => false,
+  );
+  return isDirectory && (await fs.readdir(directory)).length > 0;
+}
