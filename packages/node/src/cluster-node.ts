@@ -159,8 +159,7 @@ export interface ClusterNode<Result> {
   /**
    * Replaces the state machine's state by a snapshot from the leader, even if the log would suffice. Use it on a node
    * whose state is damaged, such as a node whose hash differs from that of the other nodes. Until the snapshot arrives,
-   * nothing more is applied here, so calls wait; the node still votes, stores entries and acknowledges them. The call
-   * has no effect with Multi-Paxos. It also has no effect on a leader, so transfer the leadership first. A pending
+   * nothing more is applied here, so calls wait; the node still votes, stores entries and acknowledges them. A pending
    * request is dropped when this node is closed, and at an election, because the next leader's state may be the wrong one.
    *
    * The nodes compare their states first, because the leader's state could be the wrong one. If the state machine has no
@@ -170,7 +169,8 @@ export interface ClusterNode<Result> {
    *
    * @returns Resolves when the snapshot has been requested.
    * @throws `NotReadyError` after 1.5 seconds, unless a majority has confirmed the leader's state, or all voters have been
-   * compared and no majority agrees. Its message says what to do.
+   * compared and no majority agrees. Also on the leader, and without a leader. Its message says what to do.
+   * @throws SynodError `UNSUPPORTED` with Multi-Paxos.
    */
   requestSnapshot(): Promise<void>;
 

@@ -379,11 +379,27 @@ describe('the leader', () => {
 
 describe('requestSnapshot()', () => {
   it('is passed to the engine immediately if the state machine has no digest', async () => {
-    const { node, engine } = await openSolo({
+    const { node, engine, tick } = await openSolo({
       actsAlone: false,
       counter: Object.assign(new Counter(), { digest: undefined }),
     });
+    engine.emit({ events: [{ type: 'leaderChanged', term: 2, leader: 'n2' }] });
+    await tick();
     await node.requestSnapshot();
     expect(engine.inputsOf('requestSnapshot')).toHaveLength(1);
+  });
+
+  it.each([
+    ['n1', 'n1 is the leader'],
+    [undefined, 'no other node is the leader'],
+  ])('is refused if the leader is %s, because the engine would drop it', async (leader, reason) => {
+    const counter = Object.assign(new Counter(), { digest: undefined });
+    const { node, engine, tick } = await openSolo({ actsAlone: false, counter });
+    engine.emit({ events: [{ type: 'leaderChanged', term: 2, leader }] });
+    await tick();
+    const outcome = node.requestSnapshot().catch((error: unknown) => error);
+    await tick(200);
+    expect(await outcome).toMatchObject({ code: 'NOT_READY', message: expect.stringContaining(reason) });
+    expect(engine.inputsOf('requestSnapshot')).toEqual([]);
   });
 });

@@ -7,7 +7,7 @@
  * drops the request at an election, so a leader that was not compared cannot answer it.
  */
 
-import { type LogIndex, type NodeId, votersOf } from '@synod/core';
+import { type EngineKind, type LogIndex, type NodeId, SynodError, votersOf } from '@synod/core';
 import { majorityDigest, type StateCheck } from '../applying/state-check.js';
 import type { Retries } from '../calls/retries.js';
 import { NotReadyError } from '../contracts/errors.js';
@@ -25,20 +25,36 @@ interface Dependencies {
   readonly stateCheck: StateCheck;
 }
 
+interface Requester {
+  readonly id: NodeId;
+  readonly engine: EngineKind;
+  readonly platform: Platform;
+}
+
 /** Time limit for the comparison, in milliseconds. A gateway waits two seconds for the answer. */
 const waitMsMax = 1500;
 
 /** Time between two requests for a comparison, in milliseconds. */
 const pauseMs = 100;
 
+const noLeader = 'no other node is the leader: check that a majority of the voters is running, and try again';
 const notCompared = 'the nodes have not compared their current states yet: try again';
 
 /**
  * Has the states compared, and then asks the engine for a snapshot from the leader.
  *
- * @throws NotReadyError when no comparison allows that within the time limit.
+ * @throws NotReadyError on the leader, or when no leader is known or no comparison allows that within the time limit.
+ * @throws SynodError `UNSUPPORTED` with Multi-Paxos.
  */
-export async function resync(deps: Dependencies, platform: Platform, retries: Retries): Promise<void> {
+export async function resync(
+  deps: Dependencies,
+  { id, engine, platform }: Requester,
+  retries: Retries,
+): Promise<void> {
+  if (engine === 'paxos') {
+    const message = `${id} uses Multi-Paxos, which cannot request a snapshot: follow "When replicas hold different states" in the guide "Running a cluster"`;
+    throw new SynodError({ code: 'UNSUPPORTED', message });
+  }
   const { lifecycle, driver, applied, calls, stateCheck } = deps;
   const { clock, transport } = platform;
   // Equal commands cannot confirm a state, so there is no reason to wait for them unless they have differed.
@@ -47,7 +63,14 @@ export async function resync(deps: Dependencies, platform: Platform, retries: Re
   const indexMin = Math.max(driver.status().commitIndex, applied.divergence?.index ?? 0);
   const endMs = clock.now() + waitMsMax;
   for (; lifecycle.isRunning; await retries.pause(pauseMs)) {
-    const obstacle = mustCompare ? findObstacle(deps, indexMin, transport.connected()) : undefined;
+    const { leader } = driver;
+    if (leader === id)
+      throw new NotReadyError(
+        `${id} is the leader, which cannot request a snapshot from itself: try again when another node is leader`,
+      );
+    let obstacle = leader === undefined ? noLeader : undefined;
+    if (leader !== undefined && mustCompare)
+      obstacle = findObstacle(deps, leader, indexMin, transport.connected());
     if (obstacle === undefined) return driver.step({ type: 'requestSnapshot' });
     if (clock.now() >= endMs) throw new NotReadyError(`the state was not replaced, because ${obstacle}`);
     stateCheck.requestComparison();
@@ -58,16 +81,14 @@ export async function resync(deps: Dependencies, platform: Platform, retries: Re
 /** Returns why the leader's state must not replace that of this node, and what to do; `undefined` if it may. */
 function findObstacle(
   { driver, stateCheck: { comparison } }: Dependencies,
+  leader: NodeId,
   indexMin: LogIndex,
   connected: readonly NodeId[],
 ): string | undefined {
   const { id } = driver.status();
-  const { leader, members } = driver;
-  if (leader === undefined || leader === id)
-    return 'no other node is the leader: check that a majority of the voters is running, and try again';
   if (comparison === undefined) return notCompared;
   const { index, digests } = comparison;
-  const voters = votersOf(members.membership);
+  const voters = votersOf(driver.members.membership);
   const missing = voters.filter((voter) => !digests.has(voter));
   const ofMajority = majorityDigest(digests, voters);
   if (ofMajority === undefined && missing.length > 0)
