@@ -7,6 +7,7 @@ import {
   describeValue,
   emitWarning,
   hideCredentials,
+  parseChoice,
   parseFunction,
   parseKnown,
   parseString,
@@ -35,6 +36,13 @@ export interface ClientOptions {
    * `process.emitWarning`, with the stack and the causes of what a job has thrown.
    */
   readonly onWarning?: ((problem: Error) => void) | undefined;
+  /**
+   * Whether the client keeps using a member that has gone back to an earlier revision under the same cluster id, such as
+   * a restored etcd or a store that has lost its directory. Keys can then be missing, and fencing tokens can repeat.
+   * Either way, the client warns and loses its sessions. Default `false`: calls fail with `STORE_ROLLED_BACK` unless
+   * another endpoint works. For the client of `embed` it is `true`, because that node goes back only when it is repaired.
+   */
+  readonly followsRollbacks?: boolean | undefined;
 }
 
 /** Options of `connect`. */
@@ -63,6 +71,7 @@ export interface ClientSettings {
   readonly user: ClientOptions['user'];
   readonly token: string | undefined;
   readonly timeoutMs: number;
+  readonly followsRollbacks: boolean;
   /** Tells the application of a problem in the background. Never throws. */
   warn(subject: string, cause: unknown): void;
   /**
@@ -75,11 +84,21 @@ export interface ClientSettings {
 }
 
 /** Names of the options of `connect`. */
-export const optionNames = ['user', 'token', 'timeoutMs', 'onWarning', 'tls'];
+export const optionNames = ['user', 'token', 'timeoutMs', 'onWarning', 'followsRollbacks', 'tls'];
 
 /** Checks the options and fills in the defaults. `tls` is checked by {@link openChannels}. */
-export function resolveSettings(options: ClientOptions, monitor?: Channel['monitor']): ClientSettings {
-  const { user, token, timeoutMs = 10_000, onWarning } = parseOptions(options, optionNames);
+export function resolveSettings(
+  options: ClientOptions,
+  { monitor, isInProcess = false }: Pick<Channel, 'monitor' | 'isInProcess'> = {},
+): ClientSettings {
+  const {
+    user,
+    token,
+    timeoutMs = 10_000,
+    onWarning,
+    followsRollbacks = isInProcess,
+  } = parseOptions(options, optionNames);
+  parseChoice(followsRollbacks, 'followsRollbacks', [true, false]);
   if (onWarning !== undefined) parseFunction(onWarning, 'onWarning');
   if (user !== undefined) {
     // The messages omit the values, which can contain the password.
@@ -108,7 +127,7 @@ export function resolveSettings(options: ClientOptions, monitor?: Channel['monit
   };
   const workThrew = (subject: string, thrown: unknown) => jobFailed(subject, thrown, describeStack(thrown));
   const login = user && { name: user.name, password: user.password };
-  return { user: login, token, timeoutMs, warn, jobFailed, workThrew };
+  return { user: login, token, timeoutMs, followsRollbacks, warn, jobFailed, workThrew };
 }
 
 /** Checks endpoints and certificates, and returns a channel for each endpoint. Nothing is connected yet. */
