@@ -1,9 +1,10 @@
 // #region produce
 /** Publishes the events of a source. `readBatches(from)` yields arrays of events, beginning with number `from`. */
 export async function produce(node, producer, readBatches) {
-  let sequence = await node.read((state) => state.sequences.get(producer) ?? 0);
-  for await (const batch of readBatches(sequence))
-    await Promise.all(batch.map((data) => node.commands.publish({ producer, sequence: sequence++, data })));
+  const { start, from } = await node.commands.startProducer(producer);
+  let sequence = from;
+  const publish = (data) => node.commands.publish({ producer, start, sequence: sequence++, data });
+  for await (const batch of readBatches(from)) await Promise.all(batch.map(publish));
 }
 // #endregion produce
 

@@ -6,10 +6,16 @@ export const stream = machine({
   initial: {
     log: { next: 0, events: new Map() },
     sequences: new Map(), // the next sequence number of each producer
+    starts: new Map(), // how often each producer has started
     consumers: new Map(), // the next position of each consumer, its epoch, and whether events are kept for it
   },
   commands: {
-    publish({ log, sequences }, { producer, sequence, data }) {
+    startProducer({ sequences, starts }, producer) {
+      starts.set(producer, (starts.get(producer) ?? 0) + 1);
+      return { start: starts.get(producer), from: sequences.get(producer) ?? 0 };
+    },
+    publish({ log, sequences, starts }, { producer, start, sequence, data }) {
+      if (start !== starts.get(producer)) throw new Error(`another ${producer} has started`);
       const expected = sequences.get(producer) ?? 0;
       if (sequence < expected) return; // a repetition
       if (sequence > expected) throw new Error(`event ${expected} of ${producer} is missing`);
@@ -18,7 +24,7 @@ export const stream = machine({
       log.events.set(log.next++, { producer, sequence, data });
     },
     subscribe({ log, consumers }, consumer, context) {
-      const { offset = firstOf(log), epoch = context.epoch } = consumers.get(consumer) ?? {};
+      const { offset = 0, epoch = context.epoch } = consumers.get(consumer) ?? {};
       consumers.set(consumer, { offset, epoch, isSubscribed: offset >= firstOf(log) });
       return { from: offset, epoch };
     },

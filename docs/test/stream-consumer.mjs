@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { open, restore } from 'synod';
 import { stream } from '../examples/stream.js';
-import { consume, consumeOrRebuild } from '../examples/stream-workers.js';
+import { consume, consumeOrRebuild, produce } from '../examples/stream-workers.js';
 
 let node = await open({ machine: stream, id: 'n1', directory: 'old' });
 let sequence = 0;
@@ -55,4 +55,10 @@ await assert.rejects(
 );
 node = await openRestored();
 assert.equal(await rebuildAndConsumeOne(), 7, 'an unfinished rebuild is repeated');
+
+// The backup does not know this consumer, and events have been trimmed since.
+await assert.rejects(consume(node, 'bills', assert.fail), { code: 'EVENTS_TRIMMED' });
+
+const produceOne = (data) => produce(node, 'till', () => [[data]]);
+await Promise.all([assert.rejects(produceOne('first'), /another till has started/), produceOne('second')]);
 await node.close();
