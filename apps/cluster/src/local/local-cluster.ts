@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
 import { parseChoice } from '@synod/core/toolkit';
 import { parseIntegerText, RestError, urlOf } from '@synod/etcd-server/internal/http';
-import { type SettingName, settingTable } from '@synod/node/internal';
+import { localPeerSecret, peerSecretVariable, type SettingName, settingTable } from '@synod/node/internal';
 import { parseHostPort, type Scheme } from '../addresses.js';
 import type { ActiveFault, FaultType } from '../api/rest-documents.js';
 import { type FlagValues, formatFlags, readFlags, settingNames, variableOf } from '../config/flags.js';
@@ -109,10 +109,11 @@ export async function startLocalCluster(
   const clientUrls = urlsOf(flags.cert === undefined ? 'http' : 'https', ports.clients);
   const peers = listOf(urlsOf(flags.peerCert === undefined ? 'ws' : 'wss', ports.peers));
   const processes = new Map<NodeId, NodeProcess>();
+  const environment = { ...withoutVariables, ...(await secretVariables(flags)) };
   for (const [at, id] of nodes.entries()) {
     const own = { id, directory: path.join(data, id), clientListen: `127.0.0.1:${ports.clients[at]}` };
     const all = { ...flagsOf(id, flags), ...own, cluster, peers, clientUrls: listOf(clientUrls) };
-    processes.set(id, new NodeProcess(id, argumentsOf(all), outputs.nodes, withoutVariables));
+    processes.set(id, new NodeProcess(id, argumentsOf(all), outputs.nodes, environment));
   }
   const workerIds = Array.from({ length: workerCount }, (_, at) => `w${at + 1}`);
   const workers =
@@ -250,4 +251,10 @@ function localFaults(
     const message = `unknown node ${id.slice(0, 64)}: this gateway runs ${[...processes.keys()].join(', ')}`;
     throw new RestError({ code: 'NODE_NOT_FOUND', message });
   }
+}
+
+/** Lets nodes without credentials share a secret in the cluster's directory, if the user's own file is unusable. */
+async function secretVariables({ data, peerCert, peerTokenFile }: ClusterFlags): Promise<NodeJS.ProcessEnv> {
+  if (peerCert !== undefined || peerTokenFile !== undefined || (await localPeerSecret()).isShared) return {};
+  return { [peerSecretVariable]: path.resolve(data, '.peer-secret') };
 }

@@ -23,7 +23,7 @@ export interface PeerSecurity extends Omit<ClientPortSecurity, 'hosts'> {
   readonly namesIds?: boolean;
   /** Whether to skip certificate verification. Set when each node has generated its own certificate. */
   readonly isUnverified?: boolean;
-  /** Whether other machines may connect without a token or certificate. */
+  /** Whether anyone may connect without a token or certificate. */
   readonly allowsAnyPeer?: boolean;
 }
 

@@ -40,7 +40,8 @@ function adviceOn(error: SynodError, caller: NodeCaller): string | undefined {
   if (error instanceof UnprotectedNodeError && !isLibrary)
     return (
       `other machines can reach the peer port at ${error.host}, so anyone could join the cluster, read all data and remove all ` +
-      `members: add ${spell('peerTokenFile')} or ${spell('peerCert')}. On a network that you trust completely, add ${spell('insecureAllowAnyPeer')}`
+      `members: add ${spell('peerTokenFile')}, or ${spell('peerCert')} with ${spell('peerCa')}. On a network that you trust completely, ` +
+      `add ${spell('insecureAllowAnyPeer')} or set SYNOD_INSECURE_ALLOW_ANY_PEER=true`
     );
   if (error instanceof TransportListenError && !isLibrary)
     return `${error.message}. Set the address with ${spell('listen')}${program === 'node' ? ' and --peers' : ''}`;
