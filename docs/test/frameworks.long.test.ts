@@ -111,7 +111,6 @@ it('Next.js: builds without a store, serves, ends when its node fails, and survi
 });
 
 it('pm2: the node and the job survive reloads with wait_ready', async () => {
-  edit('pm2/server.js', '2479', String(await reservePorts()));
   const daemon = start('pm2', 'pm2 start ecosystem.config.cjs --no-daemon');
   await daemon.printed(/(online.*){3}/s);
   const logs = join(root, '.pm2/logs');

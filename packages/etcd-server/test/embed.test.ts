@@ -70,7 +70,7 @@ describe('a single node', () => {
   });
 
   it('that is shared moves to another caller, which keeps its locks', async () => {
-    const options = { ...(await single()), serve: { port: await reservePorts(), token } };
+    const options = await single();
     await using first = await openSharedStore(options);
     await using second = await openSharedStore(options);
     expect([first.store?.id, second.store]).toEqual(['n1', undefined]);
@@ -78,7 +78,6 @@ describe('a single node', () => {
     await first.close();
     await expect.poll(() => second.store?.isReady).toBe(true);
     await second.client.keys('').put('a', 1, { when: [lock.guard] });
-    await expect(openSharedStore(await single())).rejects.toThrow('serve is missing');
   });
 
   it('revokes the locks of a process that has died, but not those of others or of work that may still run', async () => {

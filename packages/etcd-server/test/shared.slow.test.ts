@@ -18,11 +18,11 @@ const patience = { timeout: 10_000 };
 const newOptions = async () => ({
   id: 'n1',
   directory: await temporaryDirectory('shared'),
-  serve: { port: await reservePorts() },
 });
 
 it('takes the node over with the options and the working directory of the call', async () => {
-  const { directory, serve } = await newOptions();
+  const { directory } = await newOptions();
+  const serve = { port: await reservePorts() };
   const elsewhere = await temporaryDirectory('shared');
   const options = {
     id: 'n1',
@@ -36,15 +36,17 @@ it('takes the node over with the options and the working directory of the call',
   await using second = await openSharedStore(options);
   await first.client.keys('k/').put('a', 1);
   cwd.mockReturnValue(elsewhere);
+  const { port } = serve;
   serve.port = 0;
   await first.close();
   expect(await second.client.keys('k/').get('a')).toMatchObject({ value: 1 });
+  expect(second.store?.endpoint).toBe(`http://127.0.0.1:${port}`);
   expect(readdirSync(elsewhere)).toEqual([]);
 });
 
 it('refuses a local client without the token, also after the node has moved', async () => {
-  const { serve, ...rest } = await newOptions();
-  const options = { ...rest, serve: { ...serve, token: 'a-secret-of-this-test' } };
+  const serve = { port: await reservePorts(), token: 'a-secret-of-this-test' };
+  const options = { ...(await newOptions()), serve };
   await using first = await openSharedStore(options);
   await using second = await openSharedStore(options);
   await using intruder = connect(`http://127.0.0.1:${serve.port}`);
@@ -78,28 +80,39 @@ it('refuses wrong options while another call runs the node', async () => {
     await expect(openSharedStore({ ...options, ...wrong })).rejects.toThrow(message);
 });
 
-it('refuses the port of a node with another directory, but not another path of its own', async () => {
-  const [production, staging] = [await newOptions(), await newOptions()];
-  await (await openSharedStore(staging)).close();
-  await using _first = await openSharedStore(production);
-  await expect(openSharedStore({ ...staging, serve: production.serve })).rejects.toThrow('a port of its own');
-  const link = join(staging.directory, 'link');
-  symlinkSync(production.directory, link, 'junction');
-  await using second = await openSharedStore({ ...production, directory: link });
+it('shares the node through another path of its directory', async () => {
+  const options = await newOptions();
+  await using first = await openSharedStore(options);
+  await first.client.keys('k/').put('a', 1);
+  const link = join(await temporaryDirectory('shared'), 'link');
+  symlinkSync(options.directory, link, 'junction');
+  await using second = await openSharedStore({ ...options, directory: link });
   expect(second.store).toBeUndefined();
+  expect(await second.client.keys('k/').get('a')).toMatchObject({ value: 1 });
 });
 
-it('closes its client when a node with another directory takes the port later', async () => {
-  const [production, staging] = [await newOptions(), await newOptions()];
+it('does not start on the port of another store, and keeps its own store if that takes the port later', async () => {
+  const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const serve = { port: await reservePorts() };
+  const [shop, blog] = [
+    { ...(await newOptions()), serve },
+    { ...(await newOptions()), serve },
+  ];
   // It has the directory but not the port, so the next call can only wait.
-  await using _first = await openEmbeddedStore({ id: 'n1', directory: production.directory });
-  await using waiting = await openSharedStore(production);
-  await using _other = await vi.waitFor(
-    () => openEmbeddedStore({ ...staging, serve: production.serve }),
-    patience,
-  );
-  const read = () => waiting.client.keys('k/').get('a');
-  await vi.waitFor(() => expect(read()).rejects.toMatchObject({ code: 'CLOSED' }), patience);
+  await using first = await openEmbeddedStore({ id: 'n1', directory: shop.directory });
+  await using waiting = await openSharedStore(shop);
+  expect(String(warnings.mock.calls)).toContain('remove serve, or set serve.token');
+  await using other = await openSharedStore(blog);
+  const third = { ...(await newOptions()), serve };
+  await expect(openSharedStore(third)).rejects.toMatchObject({ code: 'LISTEN_FAILED' });
+  await (await openEmbeddedStore({ id: 'n1', directory: third.directory })).close();
+
+  const written = waiting.client.keys('k/').put('order', 1, { timeoutMs: 60_000 });
+  await first.close();
+  await written;
+  expect(await other.client.keys('k/').get('order')).toBeUndefined();
+  expect(waiting.store).toMatchObject({ endpoint: undefined });
+  expect(String(warnings.mock.calls)).toContain('runs without serve');
 });
 
 it('has one file for a process, and polls neither the port nor the directory', async () => {
@@ -116,14 +129,14 @@ it('has one file for a process, and polls neither the port nor the directory', a
   }, patience);
 });
 
-it('gives options that are undefined their defaults, so its client has the token of the port', async () => {
+it('gives options that are undefined their defaults', async () => {
   const options = await newOptions();
   const names = [...applicationOptionNames, ...Object.keys(settingTable.store)];
   await using store = await openSharedStore({
     ...Object.fromEntries(names.map((name) => [name, undefined])),
     ...options,
     serve: {
-      ...options.serve,
+      port: 0,
       token: 'a-secret-of-this-test',
       host: undefined,
       url: undefined,

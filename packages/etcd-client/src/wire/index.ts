@@ -5,6 +5,7 @@
 
 export { createClient } from '../client.js';
 export { type CallName, Connection, type Sparse } from '../connection/connection.js';
+export { Http2Channel } from '../connection/http2-channel.js';
 export { openChannels } from '../connection/settings.js';
 export { parseCloseOptions } from '../connection/shutdown.js';
 export { contenderOf, JobOverview, type JobsDocument } from '../jobs/overview.js';

@@ -12,14 +12,13 @@ import { bodyLimits, type NodeConnections, nodeConnections } from '../http/http-
 import { HttpServer } from '../http/http-server.js';
 import { type ListenAddress, reachableHost, urlOf } from '../http/listeners.js';
 import { RestError, startingError } from '../http/rest-errors.js';
-import { type HttpHandler, type HttpRoute, json, route } from '../http/routes.js';
+import { type HttpHandler, type HttpRoute, route } from '../http/routes.js';
 import { type CallInterceptor, deferredServices } from '../services/call-gate.js';
 import { probeRoutes } from '../services/probes.js';
 import { sizeLimits } from '../settings.js';
 import { ClientProtocols, type ClientProtocolsOptions } from '../wire/client-protocols.js';
 import type { Callers } from '../wire/server-call.js';
 import { callersOf } from './callers.js';
-import { directoryIdOf, directoryPath } from './port-owner.js';
 import { callOf, type LoginOptions, RootLogin, throwAsRestError } from './root-login.js';
 import type { StoreObserver } from './store-observer.js';
 
@@ -32,8 +31,6 @@ export interface ClientPortOptions extends LoginOptions {
   /** Addresses that serve only `/metrics`, `/health`, `/livez` and `/readyz`. */
   readonly metrics?: readonly ListenAddress[] | undefined;
   readonly security: ClientPortSecurity;
-  /** Data directory of an embedded node. The port serves the directory's id, so other processes can recognize it. */
-  readonly directory?: string | undefined;
   /** Routes in addition to the built-in ones for etcd's API, keys and operators. */
   readonly routes?: readonly HttpRoute[] | undefined;
   /** Adds tracing to calls of etcd's API. `inner` is the interceptor that collects their metrics. */
@@ -98,7 +95,6 @@ export class ClientPort {
       ...(settings.servesJson ? this.#jsonRoutes() : []),
       ...probeRoutes(() => this.#opened().server.backend),
       ...(observer?.keyRoutes() ?? []).map((each) => options.wrapKeyRoute?.(each) ?? each),
-      ...(options.directory === undefined ? [] : [directoryRoute(options.directory)]),
       ...(options.routes ?? []),
       ...(observer?.routes() ?? []),
     ].map((each) => ({ ...each, handler: this.#guard(each) }));
@@ -201,8 +197,7 @@ export class ClientPort {
     node.platform.certificates?.follow('port for clients', this.#options.security.tls, (tls) => {
       for (const server of this.#servers) server.renew(tls);
     });
-    const start = () => this.#started.resolve();
-    void Promise.race([node.ready(), sleep(catchUpMs, undefined, { ref: false })]).then(start, start);
+    void whenCaughtUp(node).then(() => this.#started.resolve());
   }
 
   /** Drops all connections, and resets new ones until the next call of {@link ClientPort.serve}. */
@@ -280,8 +275,7 @@ export class ClientPort {
   }
 }
 
-function directoryRoute(directory: string): HttpRoute {
-  return route('GET', directoryPath, 'anyone', async () =>
-    json({ directory: await directoryIdOf(directory) }),
-  );
+/** Resolves when gRPC connections should no longer wait for a node that has just read its log. */
+export async function whenCaughtUp(node: OpenStore['node']): Promise<void> {
+  await Promise.race([node.ready(), sleep(catchUpMs, undefined, { ref: false })]).catch(() => {});
 }

@@ -90,7 +90,7 @@ export class ClientProtocols {
    * @param server - An HTTP or HTTPS server that has no connections yet.
    */
   attach(server: Server): void {
-    divertHttp2(server, this.#undecided, (socket) => void this.#accept(socket));
+    divertHttp2(server, this.#undecided, (socket) => void this.accept(socket));
     this.keepStreamsOpen(server);
   }
 
@@ -142,7 +142,8 @@ export class ClientProtocols {
     this.drain();
   }
 
-  async #accept(socket: Socket): Promise<void> {
+  /** Serves gRPC on a connection, once `options.started` has resolved. */
+  async accept(socket: Socket): Promise<void> {
     if (this.#started !== undefined) {
       const destroy = (): void => void socket.destroy();
       this.#undecided.add(socket.pause().on('error', destroy));
