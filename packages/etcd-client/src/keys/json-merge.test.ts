@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { mergeJson } from './json-merge.js';
+import { mergeChecked, mergeJson } from './json-merge.js';
 
 const long = '1234567890123456789';
 const rounded = `${Number(long)}`;
@@ -23,6 +23,10 @@ it.each([
   ['one is removed and one edited', rows, seen, '[{id:2,n:5}]', '[{id:2,n:5,x:8}]'],
   ['a new one inherits nothing', rows, seen, '[{id:3,n:3},{id:2,n:2}]', '[{id:3,n:3},{id:2,n:2,x:8}]'],
   ['the only known field is edited', '[{n:1,x:7}]', '[{n:1}]', '[{n:2}]', '[{n:2,x:7}]'],
+  ['nor one with another id', '[{id:1,n:1,x:7}]', '[{id:1,n:1}]', '[{id:2,n:1}]', '[{id:2,n:1}]'],
+  ['or another name', '[{u:"a",s:1,x:7}]', '[{u:"a",s:1000}]', '[{u:"b",s:1000}]', '[{u:"b",s:1}]'],
+  ['the id outweighs other fields', rows, seen, '[{id:2,n:1}]', '[{id:2,n:1,x:8}]'],
+  ['sorted and converted', rows, '[{id:2,n:20},{id:1,n:10}]', '[{id:1,n:10}]', '[{id:1,n:1,x:7}]'],
   ['the schema sorts', rows, '[{id:2,n:2},{id:1,n:1}]', '[{id:2,n:2}]', '[{id:2,n:2,x:8}]'],
   ['the schema converts elements', '[1,2]', '[1000,2000]', '[2000,3]', '[2,3]'],
 ])('%s', (_, ...texts) => {
@@ -35,4 +39,22 @@ it.each([
 it('texts and names that look like JSON stay texts', () => {
   const odd = String.raw`"__proto__":{"\":":"\\"},"t":"\": [1, {\u00e4"`;
   expect(mergeJson(`{${odd}, "a" : 1}`, '{"a":1}', '{"a":2}')).toBe(`{"a":2,${odd}}`);
+});
+
+type Value = Record<string, unknown>;
+
+it.each<[string, (value: Value) => Value, Value]>([
+  ['prefers the new form', ({ old, a = old, b = old }) => ({ a, b }), { a: 2, old: 1 }],
+  [
+    'needs all of the new form',
+    ({ old, a, b }) => (b ? { a, b } : { a: old, b: old }),
+    { a: 2, b: 1, old: 1 },
+  ],
+  ['prefers the old form', ({ old, a, b }) => (old ? { a: old, b: old } : { a, b }), { a: 2, b: 1 }],
+  ['converts its own output', ({ old, a = 1, b = old }) => ({ a: Number(a) * 3, b }), { a: 2, old: 1 }],
+])('a change is not lost if the schema %s', async (_, schema, expected) => {
+  const read = async (text: string) => JSON.stringify(schema(JSON.parse(text)));
+  const stored = '{"old":1}';
+  const merged = await mergeChecked(stored, await read(stored), '{"a":2,"b":1}', read);
+  expect(JSON.parse(merged)).toEqual(expected);
 });

@@ -20,6 +20,50 @@ export function mergeJson(stored: string, before: string, after: string): string
   return textOf(merge(parse(stored), parse(before), parse(after)));
 }
 
+/**
+ * Like {@link mergeJson}, but checks that the schema reads the result as the update meant it. It may not if it converts
+ * an older form of the value, or makes up a default. More of `after` is then stored.
+ *
+ * @param read - Returns the schema's output for a text as JSON, or `undefined` if the schema refuses the text.
+ */
+export async function mergeChecked(
+  stored: string,
+  before: string,
+  after: string,
+  read: (text: string) => Promise<string | undefined>,
+): Promise<string> {
+  const readsAs = async (text: string, wanted: string) => {
+    const output = await read(text);
+    return output !== undefined && isEqual(parse(output), parse(wanted));
+  };
+  const merged = mergeJson(stored, before, after);
+  // If the schema would convert its own output again, `after` is no better than the merged text.
+  if (merged === after || (await readsAs(merged, after)) || !(await readsAs(before, before))) return merged;
+  const wanted = await read(after);
+  if (wanted === undefined || (await readsAs(merged, wanted))) return merged;
+  const completed = textOf(withFieldsOf(parse(merged), parse(after)));
+  return (await readsAs(completed, wanted)) ? completed : after;
+}
+
+/** Adds the fields that only `other` has, at any depth. */
+function withFieldsOf(tree: Tree, other: Tree | undefined): Tree {
+  if (Array.isArray(tree) && Array.isArray(other))
+    return tree.map((each, at) => withFieldsOf(each, other[at]));
+  if (!(tree instanceof Map && other instanceof Map)) return tree;
+  const fields = new Map(other);
+  for (const [name, value] of tree) fields.set(name, withFieldsOf(value, other.get(name)));
+  return fields;
+}
+
+/** Removes the fields that `read` lacks, at any depth. */
+function withoutHidden(tree: Tree, read: Tree | undefined): Tree {
+  if (Array.isArray(tree) && Array.isArray(read))
+    return tree.map((each, at) => withoutHidden(each, read[at]));
+  if (!(tree instanceof Map && read instanceof Map)) return tree;
+  const shown = [...tree].filter(([name]) => read.has(name));
+  return new Map(shown.map(([name, value]) => [name, withoutHidden(value, read.get(name))]));
+}
+
 function parse(text: string): Tree {
   const quoted = text.replace(tokens, (token, colon) => (colon ? token : JSON.stringify(token)));
   return JSON.parse(quoted, (_name, value: string | object) =>
@@ -37,7 +81,13 @@ function merge(stored: Tree | undefined, before: Tree | undefined, after: Tree):
   const origins = originsOf(before, after);
   return after.map((element, at) => {
     const origin = origins[at];
-    return origin === undefined ? element : merge(sources[origin], before[origin], element);
+    if (origin === undefined) return element;
+    const [source, read] = [sources[origin], before[origin]];
+    if (source === undefined || read === undefined) return element;
+    // An element with another id may be another record, which must not get the hidden fields of this one.
+    const id = idOf(read);
+    const isSame = id === undefined || fieldsOf(element).includes(id);
+    return merge(isSame ? source : withoutHidden(source, read), read, element);
   });
 }
 
@@ -74,10 +124,30 @@ function sourcesOf(stored: readonly Tree[], before: readonly Tree[]): readonly T
       unused.delete(at);
       break;
     }
-    // The schema converts elements, so only their positions relate them.
-    if (sources.length === count) return stored.length === before.length ? stored : [];
+    if (sources.length === count) return convertedSourcesOf(stored, before);
   }
   return sources;
+}
+
+/** The schema converts elements, so only their ids relate them, or else their positions. */
+function convertedSourcesOf(stored: readonly Tree[], before: readonly Tree[]): readonly Tree[] {
+  const byField = positionsBy(stored, fieldsOf);
+  const sources = before.flatMap((element) => {
+    const [only, other] = byField.get(idOf(element) ?? '') ?? [];
+    return only === undefined || other !== undefined ? [] : stored.slice(only, only + 1);
+  });
+  if (new Set(sources).size === before.length) return sources;
+  return stored.length === before.length ? stored : [];
+}
+
+/** Returns the field that identifies an object, with its value: `id`, or else the first if it is a string or an id. */
+function idOf(tree: Tree): string | undefined {
+  if (!(tree instanceof Map)) return undefined;
+  const [first = ''] = tree.keys();
+  const name = tree.has('id') ? 'id' : first;
+  const value = tree.get(name);
+  const isId = typeof value === 'string' && (value.startsWith('"') || /(^id|Id|_id)$/.test(name));
+  return isId ? `${JSON.stringify(name)}:${value}` : undefined;
 }
 
 /** Returns whether `read` is `stored`, apart from rounding and from fields that only one of them has. */
@@ -100,10 +170,15 @@ function originsOf(before: readonly Tree[], after: readonly Tree[]): (number | u
   const kept = after.map((element, at) => (isInPlace && isEqual(before[at], element) ? take(at) : undefined));
   const byText = positionsBy(before, (element, at) => (unused.has(at) ? [textOf(element)] : []));
   const moved = after.map((element, at) => kept[at] ?? take(byText.get(textOf(element))?.shift()));
-  // An edited element is recognized by the fields, such as an id, that it shares with only one element.
+  // An edited element is recognized by its id, or else by the fields that it shares with only one element.
+  const byId = positionsBy(before, (element) => [idOf(element) ?? '']);
+  const named = after.map((element, at) => {
+    const [only, other] = fieldsOf(element).flatMap((field) => byId.get(field)?.slice(0, 2) ?? []);
+    return moved[at] ?? take(other === undefined ? only : undefined);
+  });
   const byField = positionsBy(before, fieldsOf);
   const edited = after.map((element, at) => {
-    if (moved[at] !== undefined) return moved[at];
+    if (named[at] !== undefined) return named[at];
     const votes = new Map<number, number>();
     for (const field of fieldsOf(element)) {
       const [only, other] = byField.get(field) ?? [];
