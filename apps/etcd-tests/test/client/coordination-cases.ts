@@ -137,8 +137,10 @@ export function locks(it: Define): void {
       });
       return { resume() {}, cancel() {} };
     });
-    await fixture.client.keys('busy/').put('data', 1);
-    expect(await client.keys('busy/').clear()).toBe(1);
+    const data = fixture.client.keys('busy/');
+    const modRevision = await data.put('data', 1);
+    await fixture.client.txn({ write: range(128).map((at) => data.putting(`more${at}`, 1)) });
+    expect(await client.keys('busy/').clear({ when: [data.unchanged('data', { modRevision })] })).toBe(129);
     expect(await fixture.keysUnder('busy/')).toHaveLength(locks.length);
     await Promise.all(locks.map((lock) => lock.release()));
   });

@@ -93,10 +93,16 @@ function rangesAround(range: KeyRange, spared: readonly Stored[]): KeyRange[] {
 }
 
 async function deleteEach(clearing: Clearing, kvs: readonly Stored[]): Promise<number> {
+  // Each batch checks the conditions, so the keys that they name must stay until the last batch.
+  const nameOf = ({ key = noValue }: Compare) => Buffer.from(key).toString('latin1');
+  const named = new Set(clearing.conditions.map(nameOf));
+  const isNamed = ({ key }: Stored) => named.has(nameOf({ key }));
+  const ordered = [...kvs.filter((kv) => !isNamed(kv)), ...kvs.filter(isNamed)];
   let deleted = 0;
   try {
-    for (let at = 0; at < kvs.length; at += operationsMax) {
-      const keys = kvs.slice(at, at + operationsMax).map(({ key }) => ({ key }));
+    // The first batch is the short one, so that the last has room for all named keys.
+    for (let end = ordered.length % operationsMax; end <= ordered.length; end += operationsMax) {
+      const keys = ordered.slice(Math.max(0, end - operationsMax), end).map(({ key }) => ({ key }));
       deleted += (await deleteIf(clearing, keys, [])) ?? 0;
     }
   } catch (error) {
