@@ -2,6 +2,7 @@
 import { expect, it, vi } from 'vitest';
 import { machine } from '../src/index.js';
 import { MachineState, OldFormError } from '../src/machine/machine-state.js';
+import { StateSample } from '../src/machine/state-sample.js';
 import { replicas } from './support/replicas.js';
 
 const ids = Array.from({ length: 5000 }, (_, id) => id);
@@ -90,6 +91,25 @@ it('a trial gets a small part of the state, and another one if a record is missi
   });
   expect(upgraded(migrate).read(queries.mapSum)).toBe(5);
   expect(migrate.mock.calls.map(([{ map }]) => map.size)).toEqual([17, 17]);
+});
+
+it('a migrate that needs the whole state gets it once, and reads of unchanged keys go on', () => {
+  const small = { ids: new Set(ids.slice(0, 1100)), sum: 5 };
+  const first = machine({ initial: small, commands: {} });
+  const migrate = vi.fn((old: typeof small) =>
+    old.ids.has(1099) ? { ...old, sum: 500 } : expect.unreachable(),
+  );
+  const second = machine({ previous: first, initial: small, migrate, commands: {} });
+  const state = new MachineState(second, replicas(first).state.committed);
+  expect(state.read((old: typeof small) => old.ids.has(7))).toBe(true);
+  expect(() => state.read((old: typeof small) => old.sum)).toThrow(OldFormError);
+  expect(migrate.mock.calls.filter(([old]) => old.ids.size === 1100)).toHaveLength(1);
+});
+
+it('a sample of nested collections stays small', () => {
+  const nest = (depth: number): unknown => (depth === 0 ? 0 : ids.slice(0, 16).map(() => nest(depth - 1)));
+  const { state } = new StateSample({ nested: nest(4) }, new Map(), 16);
+  expect(JSON.stringify(state).split('[').length).toBeLessThan(1200);
 });
 
 it('if migrate throws, only fields that have their new type are read', () => {

@@ -28,6 +28,8 @@ export class StateSample {
   readonly state: unknown;
   readonly #reads: QueryReads;
   readonly #width: number;
+  /** Containers that may still be copied before unread collections are left empty. Nested ones would multiply. */
+  #room: number;
   /** What the query has read, by the containers of the sample. */
   readonly #readKeys = new Map<unknown, ReadonlySet<Key> | undefined>();
   /** The containers of the sample that lack members. */
@@ -37,6 +39,7 @@ export class StateSample {
   constructor(state: Container, reads: QueryReads, width: number) {
     this.#reads = reads;
     this.#width = width;
+    this.#room = 1024 + 4 * width;
     this.state = this.#copy(state);
   }
 
@@ -61,7 +64,8 @@ export class StateSample {
   #copy(value: unknown): unknown {
     if (!isContainer(value)) return value;
     const keys = this.#reads.get(value);
-    const width = keys === undefined ? this.#width : Math.max(this.#width, readMembers.first);
+    const unreadWidth = this.#room-- > 0 ? this.#width : 0;
+    const width = keys === undefined ? unreadWidth : Math.max(this.#width, readMembers.first);
     const copy = Array.isArray(value) ? this.#copyList(value, width) : this.#copyKeyed(value, width, keys);
     this.#readKeys.set(copy, keys);
     return copy;

@@ -5,8 +5,11 @@
  * Only `migrate` knows what it changes, so it is tried on a sample of the state. Migrating the whole state for each read
  * would take too long. A trial has a time limit, so that a `migrate` that hangs does not stop every upgraded node.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { type Context, createContext, Script } from 'node:vm';
 import { describeThrown } from '@synod/core/toolkit';
+import type { Key } from '../state/container.js';
+import { copyPlain } from '../state/plain-data.js';
 import type { Root } from './replicated-machine.js';
 import { type QueryReads, StateSample } from './state-sample.js';
 import type { Versions } from './versions.js';
@@ -24,6 +27,8 @@ const timeoutsMax = 3;
 export class TrialMigration {
   readonly #versions: Versions;
   #timeouts = 0;
+  /** The top-level keys that `migrate` has left unchanged in the whole state. Found once, if no sample will do. */
+  #whole: { readonly version: number; readonly unchanged: ReadonlySet<Key> } | undefined;
 
   constructor(versions: Versions) {
     this.#versions = versions;
@@ -31,7 +36,8 @@ export class TrialMigration {
 
   /** Returns why a query that has made these reads must wait for the newest version, or `undefined` if it need not. */
   reasonToWait({ state, version }: Root, reads: QueryReads): string | undefined {
-    if (!reads.has(state)) return undefined;
+    const keys = reads.get(state);
+    if (keys === undefined || this.#areUnchanged(keys, version)) return undefined;
     const { newest } = this.#versions;
     let problem = `it takes more than ${trialMsMax} ms`;
     for (const width of this.#timeouts < timeoutsMax ? widths : []) {
@@ -47,15 +53,38 @@ export class TrialMigration {
         break;
       }
     }
-    if (new StateSample(state, reads, 0).hasTypesOf(newest.initial)) return undefined;
+    if (this.#timeouts === 0 && this.#whole?.version !== version)
+      this.#whole = { version, unchanged: this.#tryWhole(state, version) };
+    if (this.#areUnchanged(keys, version)) return undefined;
+    // The types are a last resort: a field can keep its type and change its meaning.
+    const isUnknown = this.#whole?.version !== version || this.#whole.unchanged.size === 0;
+    if (isUnknown && new StateSample(state, reads, 0).hasTypesOf(newest.initial)) return undefined;
     return `the migration may change what it reads, and fails on a sample of the state: ${problem}`;
+  }
+
+  #areUnchanged(keys: ReadonlySet<Key>, version: number): boolean {
+    const whole = this.#whole;
+    return whole?.version === version && [...keys].every((key) => whole.unchanged.has(key));
+  }
+
+  /** Returns the top-level keys that the migration leaves as they are, or none if it fails or takes too long. */
+  #tryWhole(state: Root['state'], version: number): ReadonlySet<Key> {
+    try {
+      return withTimeLimit(() => {
+        const migrated = this.#versions.migrate(state, version, this.#versions.newest.version);
+        const entries = Object.entries(copyPlain(state, 'the state') as object);
+        return new Set(entries.flatMap(([key, old]) => (isDeepStrictEqual(old, migrated[key]) ? [key] : [])));
+      });
+    } catch {
+      return new Set();
+    }
   }
 }
 
 let runner: { readonly script: Script; readonly context: Context } | undefined;
 
 /** Only a script can be interrupted, so a script calls the function. */
-function withTimeLimit(work: () => unknown): unknown {
+function withTimeLimit<Value>(work: () => Value): Value {
   runner ??= { script: new Script('work()'), context: createContext() };
   const { script, context } = runner;
   try {
