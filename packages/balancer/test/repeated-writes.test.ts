@@ -76,6 +76,22 @@ describe.each(undicis)('the interceptor with undici %i', (version, undici) => {
     },
   );
 
+  it.each([cut, status(504)])('does not repeat a PUT that is redirected to another server', async (fail) => {
+    const redirect = undici.interceptors.redirect({ maxRedirections: 1 });
+    for (const interceptors of [
+      [redirect, retry],
+      [retry, redirect],
+    ]) {
+      const { servers, balanced, dispatcher } = await intercept(undici, interceptors);
+      const [follower, leader] = servers;
+      balanced.update([follower.url, { url: leader.url, priority: 1 }]);
+      follower.handler = (_, response) => void response.writeHead(307, { location: leader.url }).end();
+      leader.handler = fail;
+      await undici.request('http://service/', { dispatcher, method: 'PUT', body: 'x' }).catch(() => {});
+      expect(leader.requests).toHaveLength(1);
+    }
+  });
+
   it('sends each request of a handler that is used again, also after a failure', async () => {
     const { servers, dispatcher } = await intercept(undici, []);
     const received: string[] = [];

@@ -57,6 +57,12 @@ export class ServiceOrigin {
     );
   }
 
+  /** Returns whether a request that is not balanced may continue one that was: it is for a server or a redirect's target. */
+  mayContinue(requested: unknown): boolean {
+    const origin = parseUrl(String(requested))?.origin;
+    return origin !== undefined && (this.#servers.has(origin) || this.#foreign.has(origin));
+  }
+
   /** Returns the path that a server is asked for. Leaves a full URL, and values that undici refuses, as they are. */
   pathAt(server: ServerEndpoint, path: string): string {
     if (typeof path !== 'string' || !/^([/?]|$)/.test(path)) return path;
