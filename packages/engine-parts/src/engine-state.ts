@@ -22,7 +22,7 @@ import {
 import { entryBytes, invariant, sameMembership } from '@synod/core/toolkit';
 import { type ForeignPeers, fingerprintOfFounders, type GroupMark, groupMark } from './group.js';
 import { type Lease, leaseTermsOf } from './lease.js';
-import { Memberships } from './memberships.js';
+import { copySnapshotMeta, Memberships } from './memberships.js';
 import type { SharedSettings } from './options.js';
 import { Outbox } from './outbox.js';
 import { ReadBarriers } from './read-barriers.js';
@@ -253,7 +253,7 @@ export function compactLog(
     effective === undefined || sameMembership(effective, meta.membership),
     `the snapshot through index ${meta.index} must contain the membership in effect at that index`,
   );
-  state.snapshot = meta;
+  state.snapshot = copySnapshotMeta(meta);
   state.memberships.forgetBefore(meta.index);
   const { retainedEntries, retainedBytes } = state.settings;
   const wanted = retainsNothing ? 0 : Math.max(retainedEntries, entriesToCatchUp(log, peers, meta.index));

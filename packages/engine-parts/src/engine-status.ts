@@ -1,4 +1,5 @@
 import type { EngineStatus, ForeignPeer, NodeId, PeerProgress } from '@synod/core';
+import { copyMembership } from '@synod/core/toolkit';
 import { diskStalls, type EngineLog, type EngineState, isApplying } from './engine-state.js';
 import { leaseStatus } from './lease.js';
 
@@ -12,6 +13,8 @@ export function sharedStatus(
   for (const [id, { matchIndex, nextIndex, state, inFlight, inFlightBytes, silentTicks }] of progress)
     peers.push({ id, matchIndex, nextIndex, state, inFlight, inFlightBytes, silentTicks });
   const foreignPeers = recentForeignPeers(state);
+  const { membership, sharesBytes } = state;
+  const applied = state.memberships.at(state.appliedIndex) ?? state.membership;
   return {
     id: state.id,
     role: state.role,
@@ -22,8 +25,8 @@ export function sharedStatus(
     firstIndex: log.firstIndex,
     lastIndex: log.lastIndex,
     snapshot: { index: state.snapshot?.index ?? 0, term: state.snapshot?.term ?? 0 },
-    membership: state.membership,
-    appliedMembership: state.memberships.at(state.appliedIndex) ?? state.membership,
+    membership: sharesBytes ? membership : copyMembership(membership),
+    appliedMembership: sharesBytes ? applied : copyMembership(applied),
     membershipIndex: state.memberships.latest.index,
     ...(state.transfer === undefined ? {} : { transferTo: state.transfer.to }),
     ...leaseStatus(state),

@@ -1,11 +1,13 @@
 /**
- * What happens to values as they enter and leave an engine. Bytes are copied in both directions, unless the host has set
- * `sharesBytes`, so that no code outside can change the log. Outgoing messages get the mark of the group.
+ * What happens to values as they enter and leave an engine. Bytes and memberships are copied in both directions, unless
+ * the host has set `sharesBytes`, so that no code outside can change the log or the members. Outgoing messages get the
+ * mark of the group.
  */
 import type { Effects, EngineMessage } from '@synod/core';
-import { copyEntries } from '@synod/core/toolkit';
+import { copyEntries, copyMembership } from '@synod/core/toolkit';
 import type { EngineState } from './engine-state.js';
 import { markMessage } from './group.js';
+import { copySnapshotMeta } from './memberships.js';
 import type { MessageFormat } from './message-format.js';
 
 /** Returns a received message in a form whose bytes the engine may keep. */
@@ -24,7 +26,7 @@ export function handOut<Message extends EngineMessage>(
   effects: Effects<Message> | undefined,
 ): Effects<Message> | undefined {
   if (effects === undefined) return undefined;
-  const { save, send, snapshots } = effects;
+  const { save, send, snapshots, events } = effects;
   if (!hostChecksGroup) {
     for (const message of send) markMessage(message, mark);
     for (const work of snapshots) if (work.type === 'send') markMessage(work.message, mark);
@@ -34,6 +36,12 @@ export function handOut<Message extends EngineMessage>(
   for (const message of send) format.copyInPlace(message);
   if (save !== undefined) writable(save).entries = copyEntries(save.entries);
   writable(effects).committed = copyEntries(effects.committed);
+  for (const work of snapshots) {
+    writable(work).meta = copySnapshotMeta(work.meta);
+    if (work.type === 'send') format.copyInPlace(work.message);
+  }
+  for (const event of events)
+    if (event.type === 'membershipChanged') writable(event).membership = copyMembership(event.membership);
   return effects;
 }
 

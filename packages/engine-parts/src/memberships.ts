@@ -15,9 +15,16 @@ import {
   type NodeId,
   type Refusal,
   readMembership,
+  type SnapshotMeta,
   writeMembership,
 } from '@synod/core';
-import { type FieldVisitor, invariant, keepsAssignments, sameMembership } from '@synod/core/toolkit';
+import {
+  copyMembership,
+  type FieldVisitor,
+  invariant,
+  keepsAssignments,
+  sameMembership,
+} from '@synod/core/toolkit';
 
 /** A membership and the index from which it is in effect. */
 export interface EffectiveMembership {
@@ -185,4 +192,9 @@ export function reasonBehind(id: NodeId, lag: number | undefined, lagMax: number
       ? `${id} has none of the log yet: add it as a learner first, or set admitLagging`
       : `learner ${id} is ${lag} entries behind: at most ${lagMax} are allowed to become a voter`;
   return { code: 'NOT_READY', reason };
+}
+
+/** Returns a description of a snapshot that shares no object with the given one. */
+export function copySnapshotMeta(meta: SnapshotMeta): SnapshotMeta {
+  return { ...meta, membership: copyMembership(meta.membership) };
 }

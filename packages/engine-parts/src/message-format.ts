@@ -15,6 +15,7 @@ import {
 import { copyEntries, describeThrown, describeValue, parseObject, parseString } from '@synod/core/toolkit';
 import { markMessage } from './group.js';
 import { checkFields, field } from './inputs.js';
+import { copySnapshotMeta } from './memberships.js';
 
 /** The format of one message field. If `write` and `read` are absent, the engine's codec encodes the field itself. */
 export interface FieldFormat<Value> {
@@ -24,7 +25,7 @@ export interface FieldFormat<Value> {
   write?(writer: ByteWriter, value: Value): void;
   /** Decodes the value, or throws a `DecodeError`. */
   read?(reader: ByteReader): Value;
-  /** Returns a value that shares no bytes with the given one. One field of a message may contain bytes. */
+  /** Returns a value that shares no bytes or members with the given one. One field of a message may contain such. */
   copy?(value: Value): Value;
 }
 
@@ -81,6 +82,7 @@ export const wire = {
   /** The description of a snapshot. */
   snapshot: {
     check: field.snapshot,
+    copy: copySnapshotMeta,
     write(writer, { index, term, membership }) {
       writer.varint(index);
       writer.varint(term);

@@ -12,6 +12,7 @@ import {
 } from '@synod/core';
 import {
   copyEntries,
+  copyMembership,
   describeValue,
   type Founders,
   invariant,
@@ -23,6 +24,7 @@ import {
   type StartOptions,
 } from '@synod/core/toolkit';
 import { field } from './inputs.js';
+import { copySnapshotMeta } from './memberships.js';
 import { withoutProposal } from './requests.js';
 
 const sharedNames = [
@@ -48,20 +50,20 @@ export function resolveStart(options: StartOptions, ownNames: readonly string[])
     savesInFlightMax: parseInteger(options.savesInFlightMax ?? 1, 'savesInFlightMax', 1),
     sharesBytes,
     hostChecksGroup: parseChoice(options.hostChecksGroup ?? false, 'hostChecksGroup', [true, false]),
-    membership: checkMembership(resolveFounders(options)),
+    membership: resolveFounders(options),
     recovered:
       recovered === undefined ? { discarded: logStart, entries: [] } : checkRecovered(recovered, sharesBytes),
   };
 }
 
 /**
- * Returns the founding membership. The ids are sorted, so that all nodes give each member the same number (its
+ * Returns the checked founding membership. The ids are sorted, so that all nodes give each member the same number (its
  * ordinal). Paxos ballots contain this number, so two nodes that claimed the same number could issue the same ballot.
  *
  * @throws InvalidArgumentError unless exactly one of `members` and `membership` is given.
  */
 export function resolveFounders({ members, membership }: Founders): Membership {
-  if (members === undefined && membership !== undefined) return membership;
+  if (members === undefined && membership !== undefined) return copyMembership(checkMembership(membership));
   if (membership !== undefined)
     throw new InvalidArgumentError('members and membership are both given: omit one');
   return createMembership([...parseArray(members, 'members')].sort());
@@ -83,7 +85,11 @@ function checkRecovered(recovered: RecoveredState, sharesBytes: boolean): Recove
     (snapshot?.index ?? 0) >= discarded.index,
     `a snapshot must cover the discarded entries up to ${discarded.index}: set recovered.snapshot to the metadata of the newest stored snapshot. If that is lost, add the node again with a new id`,
   );
-  return { ...recovered, entries: (sharesBytes ? entries : copyEntries(entries)).map(withoutProposal) };
+  return {
+    ...recovered,
+    entries: (sharesBytes ? entries : copyEntries(entries)).map(withoutProposal),
+    ...(snapshot && { snapshot: copySnapshotMeta(snapshot) }),
+  };
 }
 
 /**

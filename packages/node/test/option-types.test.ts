@@ -63,8 +63,11 @@ it('a node rejects arguments of wrong types, and shares no membership with its c
     await expect(Reflect.apply(method, node, values)).rejects.toMatchObject(invalid(message));
   expect(() => Reflect.apply(node.onEvent, node, [5])).toThrow(/listener is 5/);
   await node.propose(command);
-  const memberships = () => [node.status().engine.membership, node.status().applied?.membership];
+  const memberships = () => {
+    const { engine, applied } = node.status();
+    return [engine.membership, engine.appliedMembership, applied?.membership];
+  };
   for (const membership of memberships()) Reflect.set(membership?.members ?? [], 'length', 0);
-  expect(memberships().map((membership) => membership?.members.length)).toEqual([1, 1]);
+  expect(memberships().map((membership) => membership?.members.length)).toEqual([1, 1, 1]);
   await node.stop();
 });

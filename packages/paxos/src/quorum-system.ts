@@ -98,7 +98,7 @@ export class QuorumSystem {
   constructor(voters: readonly NodeId[], rule: QuorumRule = { type: 'majority' }) {
     if (parseArray(voters, 'voters').length === 0)
       throw new InvalidArgumentError('there are no voters: at least one is required');
-    this.voters = voters;
+    this.voters = [...voters];
     this.#positions = positionsOf(voters, 'the voters');
     const shapes = shapesOf(rule, voters, this.#positions);
     this.#phase1 = shapes.phase1;
@@ -158,6 +158,12 @@ export class QuorumSystem {
   isVoter(id: NodeId): boolean {
     return this.#positions.has(id);
   }
+}
+
+/** Returns a rule that shares no object with the given one, which must be valid. */
+export function copyRule(rule: QuorumRule = { type: 'majority' }): QuorumRule {
+  if (rule.type === 'grid') return { ...rule, rows: rule.rows.map((row) => [...row]) };
+  return rule.type === 'weighted' ? { ...rule, weights: { ...rule.weights } } : { ...rule };
 }
 
 type Positions = ReadonlyMap<NodeId, number>;

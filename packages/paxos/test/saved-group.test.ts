@@ -180,3 +180,26 @@ describe.each([
     expect(cluster.node('d').engine.status().explanation).toContain('ignores a, because');
   });
 });
+
+describe('options that their owner edits after the start', () => {
+  it('do not change the rule of Multi-Paxos', () => {
+    const quorums = { type: 'sizes' as const, phase1: 3, phase2: 2 };
+    const engine = createMultiPaxosEngine({ ...node, quorums });
+    const before = engine.fingerprint();
+    quorums.phase1 = 4;
+    expect(engine.fingerprint()).toBe(before);
+  });
+
+  it('do not change a clone of a single-decree node', () => {
+    const rows = [
+      ['a', 'b'],
+      ['c', 'd'],
+    ];
+    const members = node.members.map((id, at) => ({ id, ordinal: at + 1, role: 'voter' as const }));
+    const membership = { members, outgoingVoters: [] };
+    const original = new SingleDecreePaxos({ id: 'a', membership, quorums: { type: 'grid', rows } });
+    rows[0]?.pop();
+    members.pop();
+    expect(original.clone().status()).toEqual(original.status());
+  });
+});

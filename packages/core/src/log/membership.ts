@@ -345,3 +345,13 @@ export function readNodeId(reader: ByteReader): NodeId {
   if (!isNodeId(id)) throw new DecodeError(`${JSON.stringify(id)} is not a node id`);
   return id;
 }
+
+/** Returns a deep copy, so that a caller cannot change the cluster by modifying a membership that it passed or received. */
+export function copyMembership(membership: Membership): Membership {
+  const members = membership.members.map((member) => ({ ...member }));
+  const listed = membership.listedVoters && { listedVoters: [...membership.listedVoters] };
+  const assigned = membership.assignments && {
+    assignments: membership.assignments.map((each) => ({ ...each })),
+  };
+  return { ...membership, members, outgoingVoters: [...membership.outgoingVoters], ...listed, ...assigned };
+}

@@ -1,7 +1,7 @@
 /** What a node reports about itself. */
 
 import type { EngineStatus, Epoch, LogIndex, NodeId, NodeStorage, SnapshotMeta } from '@synod/core';
-import { copyMembership } from '../calls/proposals.js';
+import { copyMembership } from '@synod/core/toolkit';
 import type { Platform } from '../contracts/platform.js';
 import type { AdmissionStatus } from '../identity/admission.js';
 import type { PeerMismatch } from '../identity/peer-identities.js';
@@ -111,7 +111,11 @@ export function statusOf(parts: NodeParts, { storage, transport }: Platform): Lo
     state: parts.lifecycle.state,
     stall: parts.lifecycle.isRunning ? parts.progress.describe() : undefined,
     explanation: explain(parts, storage, engine.explanation),
-    engine: { ...engine, membership: copyMembership(engine.membership) },
+    engine: {
+      ...engine,
+      membership: copyMembership(engine.membership),
+      ...(engine.appliedMembership && { appliedMembership: copyMembership(engine.appliedMembership) }),
+    },
     appliedIndex: applied.index,
     applied: applied.isReadable ? { ...state, membership: copyMembership(state.membership) } : undefined,
     diverged: parts.applied.divergence !== undefined,

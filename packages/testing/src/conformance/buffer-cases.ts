@@ -3,7 +3,7 @@ import { ByteReader, Random, wrapEngine } from '@synod/core';
 import { assert } from '../stepped/contract-check.js';
 import { type Cluster, clusterWithLeader, type Engine, type EngineCases } from './engine-trial.js';
 
-/** The case that overwrites every buffer as soon as it has been passed in or handed out. */
+/** The cases that overwrite every buffer and membership as soon as it has been passed in or handed out. */
 export const bufferCases: EngineCases = {
   'gives the same results if the host overwrites all bytes that it passes or gets': (engine) => {
     for (let seed = 1; seed <= 5; seed++)
@@ -11,6 +11,13 @@ export const bufferCases: EngineCases = {
         resultOf(overwriting(engine), seed) === resultOf(engine, seed),
         `the nodes store and apply the same commands with the seed ${seed}`,
       );
+  },
+
+  'gives the same results if the host edits all memberships that it passes or gets': (engine) => {
+    assert(
+      resultOfChange(editing(engine)) === resultOfChange(engine),
+      'the nodes store the same log, and have the same members',
+    );
   },
 };
 
@@ -30,6 +37,22 @@ function resultOf(engine: Engine, seed: number): string {
   cluster.heal();
   cluster.tick(60);
   return describeCluster(cluster);
+}
+
+/** Runs a cluster through a change of members, a transfer of a snapshot and restarts, and returns logs and members. */
+function resultOfChange(engine: Engine): string {
+  const cluster = clusterWithLeader(engine, { retainedEntries: 0 }, { spare: ['n4'] });
+  cluster.isolate('n3');
+  cluster.change('n1', 'n1 n2 n3 (n4)', 100);
+  cluster.tick(3);
+  cluster.snapshot('n1');
+  cluster.heal();
+  cluster.tick(30);
+  const statuses = () => [...cluster.nodes.values()].map((node) => node.engine.status().membership);
+  const before = statuses();
+  for (const id of cluster.nodes.keys()) cluster.restart(id);
+  cluster.tick(60);
+  return describeCluster(cluster) + JSON.stringify([before, statuses()]);
 }
 
 function describeCluster(cluster: Cluster): string {
@@ -53,6 +76,39 @@ function overwriting({ kind, createEngine, codec }: Engine): Engine {
         lend(reader.raw(reader.remaining), (lent) => codec.decode(new ByteReader(lent), from, to)),
     },
   };
+}
+
+/** Wraps an engine, so that the memberships which it was given or has returned lose their members at once. */
+function editing({ kind, createEngine, codec }: Engine): Engine {
+  return {
+    kind,
+    codec,
+    createEngine: (start, limits) => {
+      const lentStart = mapBytes(start, (bytes) => bytes);
+      const inner = createEngine(lentStart, limits);
+      removeMembers(lentStart);
+      return wrapEngine(inner, {
+        step(input) {
+          const lent = mapBytes(input, (bytes) => bytes);
+          inner.step(lent);
+          removeMembers([lent, inner.status()]);
+        },
+        takeEffects: () => copyAndEdit(inner.takeEffects()),
+      });
+    },
+  };
+}
+
+function copyAndEdit<Value>(value: Value): Value {
+  const copy = mapBytes(value, (bytes) => bytes);
+  removeMembers(value);
+  return copy;
+}
+
+function removeMembers(value: unknown): void {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return;
+  if ('members' in value && Array.isArray(value.members)) value.members.length = 0;
+  else for (const field of Object.values(value)) removeMembers(field);
 }
 
 /** Calls a function with a copy of a value, and then overwrites the bytes of that copy. */
