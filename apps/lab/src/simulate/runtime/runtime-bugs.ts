@@ -79,8 +79,8 @@ const bugs: readonly PlantedBug[] = [
   }),
   inNode('fresh-by-answer', 'measures staleness from the answer of a read barrier, not from its request', {
     file: 'node/calls/reads.ts',
-    from: 'if (askedMs > this.#freshMs) this.#freshMs = askedMs;',
-    to: 'if (askedMs > this.#freshMs) this.#freshMs = this.#clock.now() + 50;',
+    from: 'if (askedMs > this.freshMs) this.freshMs = askedMs;',
+    to: 'if (askedMs > this.freshMs) this.freshMs = this.#clock.now() + 50;',
   }),
   inNode('empty-disk-accepted', 'accepts a node that comes back with an empty disk', {
     file: 'node/identity/admission.ts',
