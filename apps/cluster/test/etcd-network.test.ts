@@ -82,6 +82,7 @@ test('other machines need a login or a certificate, until a flag admits everyone
 test('the cluster of the guide serves only certificates, also after the loss of a member', async (context) => {
   const run = await openNetwork(context);
   await run(issue).result();
+  await run('cat > peers.token', 'only-the-members-know-this').result();
   const members = ['a', 'b', 'c'].map((name, at) =>
     run(
       firstMember
