@@ -122,17 +122,17 @@ describe.each(engines)('$name with leases', ({ create, codec }) => {
   const fast = { electionTicks: 10, lease: { driftTicks: 2 } };
   const off = { electionTicks: 30 };
 
-  /** Restarts nodes with other options, cuts the leader off, and returns whether it answers an outdated read. */
-  function readsStale(seed: number, before: Timing, after: Timing, stopsAll: boolean): boolean {
+  /** Restarts all nodes with other options, cuts the leader off, and returns whether it answers an outdated read. */
+  function readsStale(seed: number, before: Timing, after: Timing): boolean {
     const cluster = new SteppedCluster({
       create: (start, restarts) => create({ ...start, ...(restarts === 0 ? before : after) }),
       codec,
       seed,
       checks: false,
     });
-    const followers = except(founders, write(cluster, founders, 'first'));
-    if (stopsAll) for (const id of founders) cluster.crash(id);
-    for (const id of stopsAll ? founders : followers) {
+    write(cluster, founders, 'first');
+    for (const id of founders) cluster.crash(id);
+    for (const id of founders) {
       cluster.restart(id);
       cluster.tick(20);
     }
@@ -153,11 +153,28 @@ describe.each(engines)('$name with leases', ({ create, codec }) => {
     [slow, off],
     [off, slow],
   ])('answers no stale read if all nodes stop before %j becomes %j', (before, after) => {
-    expect(seeds.slice(0, 5).filter((seed) => readsStale(seed, before, after, true))).toEqual([]);
+    expect(seeds.slice(0, 5).filter((seed) => readsStale(seed, before, after))).toEqual([]);
   });
 
-  it.each([fast, off])('can answer a stale read during a rolling restart with %j', (after) => {
-    expect(seeds.some((seed) => readsStale(seed, slow, after, false))).toBe(true);
+  it.each([fast, off])('answers no stale read if the followers restart twice with %j', (after) => {
+    const cluster = new SteppedCluster({
+      create: (start, restarts) => create({ ...start, ...(restarts === 0 ? slow : after) }),
+      codec,
+      checks: false,
+    });
+    const old = write(cluster, founders, 'old');
+    const others = except(founders, old);
+    cluster.tick(2);
+    for (const id of [...others, ...others]) cluster.restart(id);
+    expect(cluster.node(old).engine.status().leaseTicksLeft).toBeGreaterThan(20);
+    for (let ticks = 0; !cluster.leaders().some((id) => id !== old); ticks++) {
+      expect(ticks).toBeLessThan(100);
+      cluster.step(others[0] ?? '', { type: 'campaign' });
+      cluster.tick();
+    }
+    write(cluster, others, 'new');
+    cluster.step(old, { type: 'read', context: 1, mode: 'lease' });
+    expect(cluster.node(old).reads.has(1)).toBe(false);
   });
 });
 

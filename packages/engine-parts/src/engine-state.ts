@@ -80,6 +80,8 @@ export interface EngineState<Message extends EngineMessage = EngineMessage> {
   ticks: number;
   /** Ticks since the last message from a leader of any term, capped at `electionTicks`. */
   ticksSinceLeader: number;
+  /** Remaining ticks of a lease that this node may have granted before a restart with shorter leases or none. */
+  formerLeaseTicks: number;
   /** Sequence number of the oldest pending save at the last tick. */
   stalledSave: number;
   /** Number of ticks for which `stalledSave` has been the oldest pending save. */
@@ -132,17 +134,18 @@ export interface EngineLog {
  * Returns the shared fields of an engine that starts as a follower, based on the recovered snapshot if there is one.
  * The caller adds the fields that depend on the recovered log.
  *
- * @param lastStart - The stored start number; 0 at the first start.
+ * @param saved - From the hard state: the start number, which is 0 at the first start, and the length of leases.
  * @param rule - Fingerprint of the quorum rule; absent for majorities.
  */
 export function initialState<Message extends EngineMessage>(
   start: EngineStart,
   settings: SharedSettings,
-  lastStart: number,
+  saved: { readonly startNumber: number; readonly leaseTicks?: number | undefined },
   rule?: Fingerprint,
 ): Omit<EngineState<Message>, 'settings' | 'membership' | 'peers' | 'commitIndex'> {
   const { id, seed, membership: founders, savesInFlightMax } = start;
   const { snapshot, damage } = start.recovered;
+  const { startNumber: lastStart, leaseTicks = 0 } = saved;
   const covered = snapshot?.index ?? 0;
   const membership = snapshot?.membership ?? founders;
   const foundersFingerprint = fingerprintOfFounders(founders);
@@ -176,6 +179,7 @@ export function initialState<Message extends EngineMessage>(
     ticks: 0,
     // Treat a restart as if a leader had just been heard from. Before the restart, this node may have answered a leader
     // whose lease depends on that answer.
+    formerLeaseTicks: leaseTicks > (leaseTermsOf(settings)?.electionTicks ?? 0) ? leaseTicks : 0,
     ticksSinceLeader: lastStart === 0 ? settings.electionTicks : 0,
     stalledSave: 0,
     stalledTicks: 0,
@@ -194,6 +198,7 @@ export function countTick(state: EngineState, missed: number): void {
   const oldestSave = lastSave === durableSave ? 0 : durableSave + 1;
   state.ticks += 1 + missed;
   if (state.ticksSinceLeader < state.settings.electionTicks) state.ticksSinceLeader++;
+  if (state.formerLeaseTicks > 0) state.formerLeaseTicks--;
   state.stalledTicks = oldestSave === 0 || oldestSave !== state.stalledSave ? 0 : state.stalledTicks + 1;
   state.stalledSave = oldestSave;
 }

@@ -15,7 +15,7 @@ export * from './engine-status.js';
 export * from './group.js';
 export * from './hand-over.js';
 export { checkInput, field } from './inputs.js';
-export { isBoundByLease, Lease, type LeaseHolder, leaseTicksLeft } from './lease.js';
+export { isBoundByLease, Lease, type LeaseHolder, leaseTicksLeft, leaseTicksToSave } from './lease.js';
 export {
   decodeMembership,
   type EffectiveMembership,

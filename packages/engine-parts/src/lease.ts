@@ -7,6 +7,7 @@
  * Rules that make leases safe here, beyond the dissertation:
  * - for `electionTicks` after a leader's last message, and after a restart, a voter grants no vote or promise in any
  *   term and does not campaign. The exceptions are a leadership transfer, and a Paxos leader that raises its ballot;
+ * - that time is in the hard state, so it also holds after a restart with shorter leases or none;
  * - the lease is shorter than `electionTicks` by `driftTicks`, which covers clock drift and the rounding to whole
  *   ticks;
  * - once a leader has told another node to take over, that node may be elected at any time, so the leader has no lease
@@ -25,6 +26,8 @@ export interface LeaseHolder {
   readonly ticks: number;
   /** Ticks since the last message from a leader of any term, capped at `electionTicks`. */
   readonly ticksSinceLeader: number;
+  /** Remaining ticks of a longer lease that this node may have granted before its restart. */
+  readonly formerLeaseTicks: number;
   readonly settings: { readonly electionTicks: number; readonly lease: LeaseBound | undefined };
 }
 
@@ -82,8 +85,14 @@ export function leaseTicksLeft({ lease, settings, ticks }: LeaseHolder): number 
 }
 
 /** Whether this node must not vote or promise yet, because a leader's lease may still rely on that. */
-export function isBoundByLease({ settings, ticksSinceLeader }: LeaseHolder): boolean {
+export function isBoundByLease({ settings, ticksSinceLeader, formerLeaseTicks }: LeaseHolder): boolean {
+  if (formerLeaseTicks > 0) return true;
   return settings.lease !== undefined && ticksSinceLeader < settings.electionTicks;
+}
+
+/** Returns the ticks for which this node must not vote or promise after a restart, for the hard state. */
+export function leaseTicksToSave({ settings, formerLeaseTicks }: LeaseHolder): number {
+  return Math.max(formerLeaseTicks, settings.lease === undefined ? 0 : settings.electionTicks);
 }
 
 /** Returns the lease fields of the status; empty when leases are off. */

@@ -132,7 +132,7 @@ describe.each([
     };
     expect(() => createMultiPaxosEngine({ ...other, recovered })).toThrow(refusal);
     const hardState = createMultiPaxosEngine({ ...node, quorums, recovered }).takeEffects()?.save?.hardState;
-    expect(hex(hardState)).toBe(`518208000200${rule || '00'}${founders}`);
+    expect(hex(hardState)).toBe(`518208000200${rule || '00'}${founders}00`);
     const restarted = createMultiPaxosEngine({
       ...node,
       quorums,

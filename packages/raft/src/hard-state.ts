@@ -26,6 +26,8 @@ export interface HardState {
   readonly startNumber: number;
   /** Fingerprint of the founding members. If it is absent, the engine adopts those of its options. */
   readonly foundersFingerprint?: Fingerprint | undefined;
+  /** Ticks for which a leader's lease may still rely on this node after a restart; absent without leases. */
+  readonly leaseTicks?: number | undefined;
 }
 
 /** First byte of the record. Version 1 ends before the fingerprint. */
@@ -45,8 +47,15 @@ const writer = new ByteWriter(128);
  * @returns The bytes for `hardState` in a DurableWrite or a RecoveredState.
  */
 export function encodeHardState(state: HardState): Bytes {
-  const { term, votedFor, commitIndex, startNumber, foundersFingerprint } = parseObject(state, 'state');
-  return writeHardState(term, votedFor, commitIndex, startNumber, foundersFingerprint);
+  const {
+    term,
+    votedFor,
+    commitIndex,
+    startNumber,
+    foundersFingerprint,
+    leaseTicks = 0,
+  } = parseObject(state, 'state');
+  return writeHardState(term, votedFor, commitIndex, startNumber, foundersFingerprint, leaseTicks);
 }
 
 /**
@@ -59,6 +68,7 @@ export function writeHardState(
   commitIndex: LogIndex,
   startNumber: number,
   foundersFingerprint: Fingerprint | undefined,
+  leaseTicks: number,
 ): Bytes {
   writer.clear();
   writer.u8(formatVersion);
@@ -67,6 +77,7 @@ export function writeHardState(
   writer.varint(commitIndex);
   writer.varint(startNumber);
   writer.string(foundersFingerprint ?? '');
+  writer.varint(leaseTicks);
   return writer.copy();
 }
 
@@ -105,6 +116,7 @@ export function decodeHardState(bytes: Uint8Array): HardState {
   const commitIndex = reader.varint();
   const startNumber = reader.varint();
   const foundersFingerprint = version === 1 ? undefined : readFingerprint(reader, 'the founding members');
+  const leaseTicks = version === 1 ? 0 : reader.varint();
   reader.end();
   return {
     term,
@@ -112,5 +124,6 @@ export function decodeHardState(bytes: Uint8Array): HardState {
     commitIndex,
     startNumber,
     foundersFingerprint,
+    ...(leaseTicks > 0 && { leaseTicks }),
   };
 }

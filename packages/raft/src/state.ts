@@ -22,6 +22,7 @@ import {
   type FollowerReader,
   hasTakenPart,
   initialState,
+  leaseTicksToSave,
   refuseRead,
   resetElectionClock,
   resolveStart,
@@ -79,7 +80,7 @@ export function createState(options: RaftOptions): RaftState {
   const covered = snapshot?.index ?? 0;
   const commitIndex = Math.max(covered, hardState.commitIndex);
   invariant(commitIndex <= log.lastIndex, `recovered commit index ${commitIndex} must be within the log`);
-  const shared = initialState<RaftMessage>(start, settings, hardState.startNumber);
+  const shared = initialState<RaftMessage>(start, settings, hardState);
   const { memberships } = shared;
   for (let index = covered + 1; index <= log.lastIndex; index++) {
     const entry = log.entryAt(index);
@@ -127,7 +128,7 @@ export function takeSave(state: RaftState): DurableWrite | undefined {
   state.savedCommit = commitIndex;
   const { term, votedFor, startNumber, foundersFingerprint } = state;
   return log.takeUnsaved(
-    writeHardState(term, votedFor, commitIndex, startNumber, foundersFingerprint),
+    writeHardState(term, votedFor, commitIndex, startNumber, foundersFingerprint, leaseTicksToSave(state)),
     through,
   );
 }

@@ -5,7 +5,7 @@ import { createRaftEngine, decodeHardState } from '../src/index.js';
 
 const members = ['a', 'b', 'c', 'd'];
 /** Node `a` has voted for `b` in term 7. */
-const hardStates = { version1: '010701620001', version2: '0207016200021036396632616365363933616333633337' };
+const hardStates = { version1: '010701620001', version2: '020701620002103639663261636536393361633363333700' };
 
 const recover = (hex: string) => ({ discarded: logStart, entries: [], hardState: Buffer.from(hex, 'hex') });
 

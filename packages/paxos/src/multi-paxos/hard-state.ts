@@ -25,6 +25,8 @@ export interface HardState extends SavedRule {
   readonly startNumber: number;
   /** Votes in a later ballot than the one that first proposed the value, in ascending order of slots. */
   readonly votesAgain: readonly VotesAgain[];
+  /** Ticks for which a leader's lease may still rely on this node after a restart; absent without leases. */
+  readonly leaseTicks?: number | undefined;
 }
 
 /** First byte of the record. Raft uses other values, so that each engine refuses the storage of the other. */
@@ -60,6 +62,7 @@ export function encodeHardState(state: HardState): Bytes {
     writer.varint(ballot);
   }
   writeSavedRule(writer, state);
+  writer.varint(state.leaseTicks ?? 0);
   return writer.copy();
 }
 
@@ -94,6 +97,7 @@ export function decodeHardState(bytes: Uint8Array): HardState {
     votesAgain.push({ from, through, ballot: reader.varint() });
   }
   const rule = readSavedRule(reader, version === firstFormatVersion);
+  const leaseTicks = version === firstFormatVersion ? 0 : reader.varint();
   reader.end();
-  return { promised, decided, startNumber, votesAgain, ...rule };
+  return { promised, decided, startNumber, votesAgain, ...rule, ...(leaseTicks > 0 && { leaseTicks }) };
 }
