@@ -49,6 +49,15 @@ test('a member that is moved into a used directory is refused until it is moved 
   expect((await fs.stat(path.join(data, 'member'))).isFile()).toBe(true);
 });
 
+test('a member that is moved into a directory without its log is not ignored', async () => {
+  const data = await temporaryDirectory('member');
+  await addOwnData(data);
+  await fs.rmdir(path.join(data, 'wal'));
+  await addEtcdData(data, 'restored');
+  await expect(start(data)).rejects.toMatchObject({ code: 'ETCD_DATA_CONFLICT' });
+  expect(await fs.readdir(path.join(data, 'member'))).toEqual(['db']);
+});
+
 test('a node with --id does not start empty beside the data of etcd', async () => {
   const data = await temporaryDirectory('member');
   await addEtcdData(data, 'restored');

@@ -7,7 +7,7 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { SynodError } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
-import { exists, syncDirectory } from '@synod/node/internal';
+import { exists, readMemberFile, syncDirectory } from '@synod/node/internal';
 import { createDirectory, ownerOnly, retryWhileInUse } from '@synod/storage-wal';
 
 const recordName = 'member-replaced';
@@ -24,9 +24,12 @@ const explanation =
 export async function checkEtcdDirectory(data: string, canImport: boolean): Promise<void> {
   const member = path.join(data, 'member');
   if (!(await hasEntries(member))) return;
-  const hasOwnData = await exists(path.join(data, 'wal'));
-  if (hasOwnData ? !(await exists(path.join(data, recordName))) : canImport) return;
-  const message = hasOwnData
+  const hasLog = await exists(path.join(data, 'wal'));
+  // Saved members prevent the import, even if the log has been deleted.
+  const hasRun = hasLog || (await readMemberFile(data)) !== undefined;
+  if (hasLog && !(await exists(path.join(data, recordName)))) return;
+  if (!hasRun && canImport) return;
+  const message = hasRun
     ? `${member} was added after Synod had run on ${data}, and would be ignored. To serve its data, stop all members and ` +
       `restore the snapshot into a new data directory for each. To keep the current data, move ${member} away`
     : `${member} has data of etcd, which a node with --id would ignore: use --name and --initial-cluster, or another data directory`;
@@ -48,7 +51,7 @@ export async function replaceEtcdDirectory(data: string): Promise<readonly strin
     // The imported member ids must be durable first, because a restart could not read them again.
     await syncDirectory(data);
     await retryWhileInUse(() => fs.rename(member, kept));
-    notes.push(`${member} was renamed to ${kept}, because Synod does not update it. It can be deleted`);
+    notes.push(`${member} was renamed to ${kept}, because Synod neither serves nor updates it`);
   }
   try {
     await createDirectory(data);
