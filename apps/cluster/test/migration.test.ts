@@ -96,8 +96,10 @@ test('synod etcd starts from a restored directory, but not from one in which etc
     /revision \d{16}, 1 key,/,
   );
 
-  await etcdctl('snapshot', 'restore', pathOf('etcd.db'), ...memberFlags(5));
-  for (const version of ['1', '2']) {
+  // With another token, the flags of the node do not give its id.
+  await etcdctl('snapshot', 'restore', pathOf('etcd.db'), ...memberFlags(5), '--initial-cluster-token=other');
+  for (const version of ['1', '2', '3']) {
+    if (version === '3') await fs.rm(path.join(pathOf(5), 'members.json'));
     const node = startSynodEtcd(5);
     await healthy(urlOf(5));
     expect(await post(urlOf(5), 'kv/put', { key: 'YQ==', prev_kv: true })).toMatchObject({

@@ -20,6 +20,6 @@ export { base64Of } from './rest/key-encoding.js';
 export type { Backend } from './services/backend.js';
 export type { CallInterceptor } from './services/call-gate.js';
 export { createEtcdSnapshot, isEtcdSnapshot, readEtcdSnapshot } from './snapshot/etcd-snapshot.js';
-export { readRestoredEtcdDirectory } from './snapshot/restored-directory.js';
+export { readRestoredEtcdDirectory, readRestoredEtcdMembers } from './snapshot/restored-directory.js';
 export * from './snapshot/running-etcd.js';
 export { storeOf } from './start-etcd.js';

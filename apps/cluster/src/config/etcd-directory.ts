@@ -7,9 +7,17 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { SynodError } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
+import { type NamedMember, readRestoredEtcdMembers } from '@synod/etcd-server/internal';
 import { exists, readMemberFile, syncDirectory } from '@synod/node/internal';
-import { createDirectory, ownerOnly, retryWhileInUse } from '@synod/storage-wal';
+import {
+  createDirectory,
+  nodeFileSystem,
+  ownerOnly,
+  readWalIdentity,
+  retryWhileInUse,
+} from '@synod/storage-wal';
 
+const keptName = 'member.old';
 const recordName = 'member-replaced';
 const explanation =
   'This directory belongs to Synod. The file "member" keeps etcd from starting here without the current data.\n' +
@@ -46,9 +54,9 @@ export async function replaceEtcdDirectory(data: string): Promise<readonly strin
   const member = path.join(data, 'member');
   const notes: string[] = [];
   if (await hasEntries(member)) {
-    let kept = `${member}.old`;
-    for (let number = 2; await exists(kept); number++) kept = `${member}.old-${number}`;
-    // The imported member ids must be durable first, because a restart could not read them again.
+    let kept = path.join(data, keptName);
+    for (let number = 2; await exists(kept); number++) kept = path.join(data, `${keptName}-${number}`);
+    // The imported member ids must be durable first, because a restart does not repeat the import.
     await syncDirectory(data);
     await retryWhileInUse(() => fs.rename(member, kept));
     notes.push(`${member} was renamed to ${kept}, because Synod neither serves nor updates it`);
@@ -67,6 +75,19 @@ export async function replaceEtcdDirectory(data: string): Promise<readonly strin
     notes.push(`${member} cannot be written, so etcd could start empty on ${data}: ${describeThrown(error)}`);
   }
   return notes;
+}
+
+/**
+ * Returns the members that were imported with the data, for a node that has lost `members.json`. The flags give other
+ * ids if they differ from those of `etcdutl snapshot restore`.
+ *
+ * @returns `undefined` unless etcd's directory was kept, and lists the node that owns the log.
+ */
+export async function readImportedMembers(data: string): Promise<readonly NamedMember[] | undefined> {
+  const members = await readRestoredEtcdMembers(path.join(data, keptName)).catch(() => []);
+  if (members.length === 0) return undefined;
+  const identity = await readWalIdentity(nodeFileSystem(data)).catch(() => undefined);
+  return members.some(({ id }) => id === identity?.node?.id) ? members : undefined;
 }
 
 async function hasEntries(directory: string): Promise<boolean> {
