@@ -3,7 +3,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   CommandRefusedError,
+  type ControlCommand,
   checkCommand,
+  encodeControl as encodeOfServer,
   encodeTagged,
   encodeTransaction,
   KvStateMachine,
@@ -84,8 +86,17 @@ describe('invalid commands', () => {
   });
 
   it('every encoded command may be proposed', () => {
-    const commands = fc.oneof(anyTransaction.map(encodeTransaction), anyControl.map(encodeControl));
-    fc.assert(fc.property(commands, (command) => codeOf(command) !== 'UNKNOWN_COMMAND'));
+    const isKnown = (command: Uint8Array) => codeOf(command) !== 'UNKNOWN_COMMAND';
+    // The generator lacks these kinds.
+    const examples: [ControlCommand][] = [
+      [{ type: 'beginEpoch', revision: 2 ** 50 }],
+      [{ type: 'checkpointLeases', checkpoints: [{ id: -1n, index: 1, usedMs: 500 }] }],
+    ];
+    fc.assert(fc.property(anyTransaction.map(encodeTransaction), isKnown));
+    fc.assert(
+      fc.property(anyControl, (control) => isKnown(encodeOfServer(control))),
+      { examples, numRuns: 500 },
+    );
   });
 
   it('a command above a limit is refused with the code of the limit', () => {
