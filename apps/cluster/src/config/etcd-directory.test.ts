@@ -58,6 +58,16 @@ test('a member that is moved into a directory without its log is not ignored', a
   expect(await fs.readdir(path.join(data, 'member'))).toEqual(['db']);
 });
 
+test('an interrupted import is completed, although an earlier start has recorded a replacement', async () => {
+  const data = await temporaryDirectory('member');
+  await start(data);
+  await addEtcdData(data, 'restored');
+  await expect(start(data)).rejects.toMatchObject({ code: 'ETCD_DATA_UNUSABLE' });
+  // What an import leaves behind if it ends before the renaming.
+  await addOwnData(data);
+  expect(await start(data)).toContain('member.old');
+});
+
 test('a node with --id does not start empty beside the data of etcd', async () => {
   const data = await temporaryDirectory('member');
   await addEtcdData(data, 'restored');

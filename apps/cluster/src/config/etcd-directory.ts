@@ -24,7 +24,7 @@ const explanation =
   'To move the data to etcd, use "synod export".\n';
 
 /**
- * Checks that a start would not ignore etcd's data.
+ * Checks that a start would not ignore etcd's data, and prepares the directory if that data will be imported.
  *
  * @param canImport - Whether a first start takes its data from `member`.
  * @throws SynodError `ETCD_DATA_CONFLICT` otherwise.
@@ -36,7 +36,8 @@ export async function checkEtcdDirectory(data: string, canImport: boolean): Prom
   // Saved members prevent the import, even if the log has been deleted.
   const hasRun = hasLog || (await readMemberFile(data)) !== undefined;
   if (hasLog && !(await exists(path.join(data, recordName)))) return;
-  if (!hasRun && canImport) return;
+  // A record of an earlier start must go before the import, or an interrupted import would be refused.
+  if (!hasRun && canImport) return await fs.rm(path.join(data, recordName), { force: true });
   const message = hasRun
     ? `${member} was added after Synod had run on ${data}, and would be ignored. To serve its data, stop all members and ` +
       `restore the snapshot into a new data directory for each. To keep the current data, move ${member} away`
