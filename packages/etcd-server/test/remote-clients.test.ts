@@ -1,10 +1,13 @@
 /** A port without credentials serves clients of other machines only after a login. */
-import { EventEmitter } from 'node:events';
+import { EventEmitter, once } from 'node:events';
+import { request } from 'node:http';
 import { Server, Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { connect } from '@synod/etcd-client';
 import { reservePorts } from '@synod/testing/internal/processes';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import * as listeners from '../src/http/listeners.js';
 import { callTable, methodOf, protocols } from './support/call-table.js';
 import { jsonClient } from './support/clients.js';
 import { startProgramNode } from './support/program-node.js';
@@ -92,6 +95,40 @@ it('serves a login while authentication is enabled, and ends its streams afterwa
   await expect.poll(() => JSON.stringify(watch.slice(1))).toContain('withdrawn');
   expect(JSON.stringify(watch)).not.toContain('events');
   await expect(client.keys('').get('key')).rejects.toThrow(advice);
+});
+
+it('asks a web page for a login, if DNS rebinding may have led it to loopback', async () => {
+  // The server takes its port for one that other machines can reach.
+  const { listenOn } = listeners;
+  const spy = vi.spyOn(listeners, 'listenOn');
+  spy.mockImplementation((address, accept) => listenOn({ ...address, host: '127.0.0.1' }, accept));
+  onTestFinished(() => spy.mockRestore());
+  const network = new MemoryNetwork({ cluster: 'test', defer: setImmediate });
+  const node = await startProgramNode('n1', 'raft', network, new MemoryNodeStorage('1'.repeat(32)), {
+    addresses: [{ host: '0.0.0.0', port: 0 }],
+    security: { distrustsRemote: true },
+  });
+  const endpoint = `http://127.0.0.1:${new URL(node.endpoint).port}`;
+  const call = jsonClient({ endpoint });
+  await call('kv/put', { key, value: btoa('hunter2') });
+  const ask = async (path: string, headers: Record<string, string>, body?: string) => {
+    const sent = request(endpoint + path, { method: body ? 'POST' : 'GET', headers, agent: false });
+    return await text((await once(sent.end(body), 'response'))[0]);
+  };
+  const get = (host: string, login = {}) => ask('/v1/kv/key', { host, ...login });
+  const range = (headers: Record<string, string>) => ask('/v3/kv/range', headers, JSON.stringify({ key }));
+  const page = { host: 'page.example', origin: 'http://page.example' };
+  expect(await get(page.host)).toMatch(advice);
+  expect(await range(page)).toMatch(advice);
+  expect(await get('localhost')).toContain('hunter2');
+  expect(await range({ host: 'member.example' }), 'a client of etcd').toContain(btoa('hunter2'));
+
+  await call('auth/user/add', { name: 'root', password: 'root' });
+  await call('auth/user/grant', { user: 'root', role: 'root' });
+  await call('auth/enable');
+  const { token } = await call('auth/authenticate', { name: 'root', password: 'root' });
+  expect(await get(page.host, { authorization: token })).toContain('hunter2');
+  expect(await range({ ...page, authorization: String(token) })).toContain(btoa('hunter2'));
 });
 
 it('is unavailable while it cannot tell whether authentication is enabled', async () => {
