@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { connect } from '@synod/etcd-client';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
-import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { embed } from '../src/index.js';
 import { jsonClient } from './support/clients.js';
 import { startProgramNode } from './support/program-node.js';
@@ -39,6 +39,10 @@ it('in the program', async () => {
   expect(await namesSchedule(endpoint)).toBe(true);
   expect(await namesSchedule(endpoint, { host: 'rebound.example' })).toBe(false);
   expect(await namesSchedule(`http://127.0.0.1:${port}`)).toBe(false);
+  // A new member gets the keys before the later entry that enables authentication.
+  const caughtUp = vi.spyOn(node.node, 'hasCaughtUp', 'get').mockReturnValue(false);
+  expect(await namesSchedule(endpoint)).toBe(false);
+  caughtUp.mockRestore();
 
   const call = jsonClient(node);
   for (const user of ['root', 'user']) await call('auth/user/add', { name: user, password: user });
