@@ -190,6 +190,8 @@ describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
     cutOff();
     const { message } = await jsonClient(leader)('auth/enable');
     expect(message).toContain(`authentication was not enabled, because ${last.id} did not answer`);
+    // A member of an earlier release does not answer either, and one that is removed while away never learns of it.
+    expect(message).toContain('start or upgrade such members, or stop them for good and remove them');
     expect(leader.server.backend.access.accounts.isEnabled).toBe(false);
     network.heal();
     await last.node.barrier();

@@ -10,6 +10,8 @@ const method = 'etcd.confirmAccounts';
 /** Time limit of one round of confirmations, in milliseconds. It is below the five seconds that `etcdctl` waits. */
 const timeoutMs = 3000;
 const nothing = new Uint8Array();
+/** Removing a member is not enough, because one that is stopped or cut off does not learn of its removal. */
+const remedy = 'start or upgrade such members, or stop them for good and remove them';
 
 /** Answers the requests of {@link enableEverywhere}. Returns a function that unregisters the handler. */
 export function answerConfirmations({ kv: { node }, access }: Backend): () => void {
@@ -33,13 +35,13 @@ export async function enableEverywhere<Result>(
     await confirmEverywhere(
       backend,
       (names) =>
-        `authentication was not enabled, because ${names} did not answer, and would serve data without a login: start or remove such members, and try again`,
+        `authentication was not enabled, because ${names} did not answer, and would serve data without a login: ${remedy}, and try again`,
     );
   const result = await enable();
   await confirmEverywhere(
     backend,
     (names) =>
-      `authentication is enabled, but ${names} did not confirm that, and may serve data without a login: start or remove such members, and repeat this command as root`,
+      `authentication is enabled, but ${names} did not confirm that, and may serve data without a login: ${remedy}, and repeat this command as root`,
   );
   return result;
 }
