@@ -1,15 +1,16 @@
 /** Several calls of `embedShared` in this process. */
 import { existsSync, readdirSync, symlinkSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
+import { open, readdir } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@synod/etcd-client';
 import { applicationOptionNames, settingTable } from '@synod/node/internal';
 import { cleanUp, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
-import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, expect, it, type MockInstance, onTestFinished, vi } from 'vitest';
 import { openEmbeddedStore, openSharedStore } from '../src/host/embedded-store.js';
 import { SharedLeases } from '../src/host/shared-leases.js';
+import { StoreHost } from '../src/host/store-host.js';
 
 vi.mock('node:fs/promises', { spy: true });
 afterAll(cleanUp);
@@ -55,6 +56,25 @@ it('refuses a local client without the token, also after the node has moved', as
     await expect(intruder.keys('k/').get('a')).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
     await owner.close();
   }
+});
+
+it('starts on a full disk in a directory that has not been shared yet', async () => {
+  const options = await newOptions();
+  const real = await vi.importActual<typeof import('node:fs/promises')>('node:fs/promises');
+  const opening = vi.spyOn(StoreHost.prototype, 'open');
+  let mark: MockInstance | undefined;
+  vi.mocked(open).mockImplementation(async (file, ...rest) => {
+    // Only a write of the storage releases its reserve.
+    if (mark?.mock.calls.length || !String(file).endsWith('shared-port'))
+      return await real.open(file, ...rest);
+    const { node } = (opening.mock.contexts[0] as StoreHost).opened();
+    mark = vi.spyOn(node.platform.storage.incarnations, 'mark');
+    throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC', syscall: 'write' });
+  });
+  onTestFinished(() => void vi.mocked(open).mockReset());
+  await using shared = await openSharedStore(options);
+  expect(await shared.client.keys('k/').get('a')).toBeUndefined();
+  expect(readdirSync(options.directory).join()).not.toContain('making-room');
 });
 
 it('closes its node if the start is aborted in its last step', async () => {

@@ -1,5 +1,6 @@
 /** The port through which the processes of `embedShared` reach their node. It serves gRPC to those that prove its secret. */
 import type { AddressInfo, Server, Socket } from 'node:net';
+import { isSynodError } from '@synod/core';
 import type { StoreSettings } from '@synod/node';
 import type { OpenStore } from '../etcd-server.js';
 import { until } from '../http/http-server.js';
@@ -15,9 +16,12 @@ import type { StoreObserver } from './store-observer.js';
 const unproven = { countMax: 64, timeoutMs: 10_000 };
 /** Time for the clients to disconnect, and then again for the calls in flight, in milliseconds. */
 const drainMs = 1000;
+/** Name of a mark that exists only for a moment. Writing it makes the storage release a part of its reserved space. */
+const roomMark = 'making-room';
 
 /** Listens on a loopback port that the system chooses, and publishes it in the data directory. */
 export class SharedPort {
+  readonly #node: OpenStore['node'];
   readonly #protocols: ClientProtocols;
   readonly #sockets = new Set<Socket>();
   readonly #unproven = new Set<Socket>();
@@ -26,6 +30,7 @@ export class SharedPort {
   #server: Server | undefined;
 
   constructor({ node, server }: OpenStore, settings: StoreSettings, observer: StoreObserver) {
+    this.#node = node;
     this.#protocols = new ClientProtocols({
       services: deferredServices(() => server, observer.calls.intercept),
       started: whenCaughtUp(node),
@@ -52,7 +57,7 @@ export class SharedPort {
       { host: sharedHost, port: 0 },
       (socket) => void this.#accept(socket, access),
     );
-    access = publishAccess(directory, (this.#server.address() as AddressInfo).port);
+    access = this.#publish(directory, (this.#server.address() as AddressInfo).port);
     await access;
   }
 
@@ -69,6 +74,18 @@ export class SharedPort {
     this.#stopListening();
     this.#protocols.close();
     await until(() => this.#sockets.size === 0, drainMs);
+  }
+
+  /** The first start needs space for the file, and a full disk must not keep the application from deleting data. */
+  async #publish(directory: string, port: number): Promise<SharedAccess> {
+    try {
+      return await publishAccess(directory, port);
+    } catch (error) {
+      if (!isSynodError(error) || !['ENOSPC', 'EDQUOT'].includes(Object(error.cause).code)) throw error;
+      const { incarnations } = this.#node.platform.storage;
+      for (const text of ['true', undefined]) await incarnations.mark?.(roomMark, text);
+      return await publishAccess(directory, port);
+    }
   }
 
   #stopListening(): void {
