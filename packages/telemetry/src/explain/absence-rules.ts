@@ -56,7 +56,12 @@ export function earlierRestarts(node: ObservedNode, view: ClusterView): Symptom 
   if (restarts === undefined || isRestarting(subject)) return undefined;
   const opening = `${node.id} has ended and started again, last ${formatDuration(restarts.ageMs)} ago`;
   return complete(
-    { ...describeRestarts(opening, restarts, subject), severity: 'warning', isPast: true },
+    {
+      ...describeRestarts(opening, restarts, subject),
+      severity: 'warning',
+      isPast: true,
+      isDue: restarts.recurs,
+    },
     [node.id],
     [],
   );

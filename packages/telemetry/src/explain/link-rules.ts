@@ -152,15 +152,18 @@ function unstable({ nodes, between, links }: Place, view: ClusterView): Symptom 
   const [last] = losses;
   if (last === undefined) return undefined;
   const isPast = isOver(last.ageMs);
-  const what = isPast
-    ? `have broken ${last.count} times, last ${formatDuration(last.ageMs)} ago`
-    : `keep breaking, ${last.count} times so far`;
+  // Breaks that came with packet loss end with it, and `losing` reports the loss while it lasts.
+  const isDue = links.every(({ jumpsAtBreak = 0 }) => jumpsAtBreak < jumpsMin / 2);
+  const what =
+    isPast && !isDue ? `have broken ${last.count} times` : `keep breaking, ${last.count} times so far`;
+  const when = isPast ? `, last ${formatDuration(last.ageMs)} ago` : '';
   const found = {
     code: 'LINK_BROKEN',
     severity: isPast ? 'warning' : 'critical',
     isPast,
+    isDue,
     ageMs: last.firstAgeMs,
-    cause: `The connections between ${between} ${what}.${quoteDetail('The last reason', last)}`,
+    cause: `The connections between ${between} ${what}${when}.${quoteDetail('The last reason', last)}`,
     evidence: factsOf(losses),
     next: 'Check the network between them: packet loss, the MTU, and the time limits of firewalls and proxies.',
   } as const;
