@@ -16,7 +16,8 @@ interface Run {
 const episodeMs = 1_000;
 const episodesKept = 5;
 const recurringMsMax = 120_000;
-const detailLengthMax = 600;
+/** Has room for any error of Synod. Of a longer text the middle is left out, because its end may name the client. */
+const detailLengthMax = 2_000;
 
 /** Occurrences by kind and peer. Both must come from a bounded set. Times come from `performance.now()`. */
 export class Occurrences {
@@ -42,7 +43,8 @@ export class Occurrences {
     if (run.episodes.push(nowMs) > episodesKept) run.episodes.shift();
     // Remove control characters, because the text can come from a client or a peer and is printed to terminals.
     const text = describe().replaceAll(/\p{Cc}+/gu, ' ');
-    run.detail = text.length > detailLengthMax ? `${text.slice(0, detailLengthMax - 1)}…` : text;
+    const half = detailLengthMax / 2;
+    run.detail = text.length > detailLengthMax ? `${text.slice(0, half - 1)}…${text.slice(-half)}` : text;
   }
 
   /** Forgets the occurrences of one kind and peer, such as disconnects that turn out to be a restart. */

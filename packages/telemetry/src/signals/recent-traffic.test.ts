@@ -48,3 +48,13 @@ it.each([
     { count: timesMs.length, firstAgeMs: nowMs, recurs },
   ]);
 });
+
+it('keeps a long error whole, and both ends of an endless one', () => {
+  const detailOf = (message: string) => {
+    const traffic = new RecentTraffic();
+    traffic.refusal('OVERLOADED', 'busy', () => message);
+    return traffic.document(true).refusals[0]?.detail ?? '';
+  };
+  expect(detailOf('e'.repeat(1_500))).toBe(`${'e'.repeat(1_500)} (client busy)`);
+  expect(detailOf(`start${'e'.repeat(100_000)}end`)).toMatch(/^starte{994}…e{983}end \(client busy\)$/);
+});
