@@ -73,6 +73,14 @@ it('opens and copies a long value from the result, the card and the key browser,
   await button('Close').click();
 });
 
+it('opens the whole key and value of an entry of the committed log', async () => {
+  await send('Put', `${longKey}C`, `newest ${longValue}`);
+  await button('Show all', page.locator('.log-entry', { hasText: 'newest' })).tap();
+  const dialog = page.getByRole('dialog', { name: 'Entry' });
+  expect(await dialog.locator('pre').allInnerTexts()).toEqual([`put "${longKey}C" = "newest ${longValue}"`]);
+  await button('Close', dialog).click();
+});
+
 it.for([
   [390, 'light'],
   [1280, 'dark'],

@@ -26,7 +26,7 @@ export function LogTailPanel({ cluster }: { readonly cluster: ClusterDocument })
   );
   const [showsAll, setShowsAll] = useState(false);
   const entries = log?.entries.filter((entry) => showsAll || !isBookkeeping(entry, cluster.workers)) ?? [];
-  const columns = columnsOf(engineOf(cluster));
+  const columns = columnsOf(engineOf(cluster), url);
   const state = problem === undefined ? 'applied' : 'last known';
   return (
     <Panel name="log" title="Committed log" note={log ? `${state} on ${log.node}` : 'not available'}>
@@ -53,15 +53,26 @@ async function readLog(
   return { body: { ...body, entries: withEarlier(body.entries, before?.entries ?? [], workers) } };
 }
 
-function columnsOf(engine: EngineKind | undefined): Columns<LogEntryDocument> {
+/** Returns an entry with its whole keys and values, or else its summary and the reason. */
+async function readWhole(url: string, { index, summary }: LogEntryDocument): Promise<string> {
+  const { body, problem } = await read<LogDocument>(`${url}&index=${index}`);
+  const reason = problem?.message ?? 'the node keeps only a summary of older entries';
+  return body?.entries[0]?.summary ?? `${summary}\n\nThe rest is not available: ${reason}`;
+}
+
+function columnsOf(engine: EngineKind | undefined, url: string): Columns<LogEntryDocument> {
   const [termNoun, termNumber] = engine === 'paxos' ? ['ballot', formatBallot] : ['term', formatCount];
   return {
     index: ({ index }) => formatCount(index),
     [termNoun]: ({ term }) => term && termNumber(term),
-    entry: ({ kind, summary }) => (
+    entry: (entry) => (
       <span class="log-entry">
-        {kind !== 'command' && <span class="kind">{kind === 'noop' ? 'no-op' : kind}</span>}
-        <WholeText title="Entry" text={summary} />
+        {entry.kind !== 'command' && <span class="kind">{entry.kind === 'noop' ? 'no-op' : entry.kind}</span>}
+        <WholeText
+          title="Entry"
+          text={entry.summary}
+          load={entry.summary.includes('…') ? () => readWhole(url, entry) : undefined}
+        />
       </span>
     ),
     time: ({ timeMs }) => formatTimeOfDay(timeMs),

@@ -15,6 +15,8 @@ interface WholeTextProperties {
    */
   readonly isProse?: boolean;
   readonly class?: string;
+  /** Set if `text` is already shortened. Fetches all of it, and never rejects. */
+  readonly load?: (() => Promise<string>) | undefined;
   /** Wraps the visible text, for example in a link. */
   readonly wrap?: (shown: ComponentChildren) => ComponentChildren;
 }
@@ -24,9 +26,19 @@ const lineLengthMax = 400;
 const endLength = 6;
 
 /** The text, and the button if any of the text is hidden or replaced. */
-export function WholeText({ text, title, isProse = false, class: name = '', wrap }: WholeTextProperties) {
+export function WholeText(properties: WholeTextProperties) {
+  const { text, title, isProse = false, class: name = '', load, wrap } = properties;
   const [start, end] = isProse ? [text, ''] : lineOf(text);
   const [clipping, isClipped] = useClipping(text);
+  const isLoading = useRef(false);
+  async function open(opener: Element): Promise<void> {
+    if (isLoading.current) return;
+    // The button may leave the page while its text is loading.
+    const parent = opener.closest('.embedded') ?? document.body;
+    isLoading.current = true;
+    openText(parent, title, load === undefined ? text : await load());
+    isLoading.current = false;
+  }
   const Tag = isProse ? 'span' : 'code';
   const shown = (
     <Tag class={isProse ? 'text-prose' : 'text-line'}>
@@ -37,14 +49,14 @@ export function WholeText({ text, title, isProse = false, class: name = '', wrap
   return (
     <span class={`whole-text ${name}`}>
       {wrap?.(shown) ?? shown}
-      {(isClipped || start + end !== text) && (
+      {(isClipped || load !== undefined || start + end !== text) && (
         <button
           type="button"
           class="text-opener"
           aria-label="Show all"
           aria-haspopup="dialog"
           title="Show all"
-          onClick={({ currentTarget }) => openText(currentTarget, title, text)}
+          onClick={({ currentTarget }) => void open(currentTarget)}
         >
           <svg viewBox="0 0 16 16" aria-hidden="true">
             <path d="M9 3h4v4M13 3 9 7M7 13H3V9M3 13l4-4" />
@@ -99,8 +111,8 @@ function overflows(element: HTMLElement): boolean {
 }
 
 /** The dialog is not a child of the button, so that it keeps its text while the row of the button changes or leaves. */
-function openText(opener: Element, title: string, text: string): void {
-  const host = (opener.closest('.embedded') ?? document.body).appendChild(document.createElement('div'));
+function openText(parent: Element, title: string, text: string): void {
+  const host = parent.appendChild(document.createElement('div'));
   function close(): void {
     render(null, host);
     host.remove();

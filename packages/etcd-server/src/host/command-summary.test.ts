@@ -43,3 +43,10 @@ it.each([
 ])('summarizes a command as %s', (summary, command) => {
   expect(describeCommand(command)).toBe(summary);
 });
+
+it('shortens no text and no binary value on request', () => {
+  const [key, value] = ['k'.repeat(500), Buffer.alloc(500, 0xff)];
+  expect(describeCommand(encodePut({ key, value }), true)).toBe(
+    `put "${key}" = base64 ${value.toString('base64')}`,
+  );
+});

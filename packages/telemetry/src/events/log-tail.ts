@@ -21,9 +21,12 @@ interface Batch {
 /** Maximum total size of the entries that are kept in full. Beyond it, the oldest are replaced by their summaries. */
 const keptBytesMax = 4 * 1024 * 1024;
 
+/** Describes a command. Unless `isWhole`, it may shorten long texts, and ends them with `…`. Must not throw. */
+type DescribeCommand = (command: Uint8Array, isWhole?: boolean) => string;
+
 /** Keeps the newest committed entries. */
 export class LogTail {
-  readonly #describeCommand: (command: Uint8Array) => string;
+  readonly #describeCommand: DescribeCommand;
   readonly #entriesMax: number;
   /** Summaries of the entries that are older than those in `#batches`. */
   #summaries: LogEntryDocument[] = [];
@@ -32,11 +35,8 @@ export class LogTail {
   #count = 0;
   #bytes = 0;
 
-  /**
-   * @param describeCommand - Describes a command in a few words. Must not throw.
-   * @param entriesMax - Maximum number of entries. Default 1000.
-   */
-  constructor(describeCommand: (command: Uint8Array) => string, entriesMax = 1000) {
+  /** @param entriesMax - Maximum number of entries. Default 1000. */
+  constructor(describeCommand: DescribeCommand, entriesMax = 1000) {
     this.#describeCommand = describeCommand;
     this.#entriesMax = entriesMax;
   }
@@ -60,6 +60,13 @@ export class LogTail {
     const wanted = Math.min(count, this.#entriesMax);
     const described = newest.slice(-wanted).map(({ entry, timeMs }) => this.#describe(entry, timeMs));
     return [...this.#summaries, ...described].slice(-wanted);
+  }
+
+  /** Returns the entry at `index` with nothing shortened, or no entry if it is not kept in full. */
+  whole(index: number): readonly LogEntryDocument[] {
+    return this.#batches.flatMap(({ entries, timeMs }) =>
+      entries.filter((entry) => entry.index === index).map((entry) => this.#describe(entry, timeMs, true)),
+    );
   }
 
   #add<Message extends EngineMessage>(
@@ -93,8 +100,9 @@ export class LogTail {
       this.#summaries = this.#summaries.slice(-this.#entriesMax);
   }
 
-  #describe({ index, term, kind, data }: Entry, timeMs: number): LogEntryDocument {
-    return { index, term, kind, summary: describeEntry(kind, data, this.#describeCommand), timeMs };
+  #describe({ index, term, kind, data }: Entry, timeMs: number, isWhole = false): LogEntryDocument {
+    const summary = describeEntry(kind, data, (command) => this.#describeCommand(command, isWhole));
+    return { index, term, kind, summary, timeMs };
   }
 }
 
