@@ -183,8 +183,11 @@ function isSlow(ends: readonly Link[], view: ClusterView): boolean {
  */
 function isLossy(ends: readonly Link[], view: ClusterView): boolean {
   if (view.links.every(carries) && totalOf(resendsOf(ends, view)) >= limits.repeats) return true;
-  if (ends.some(isRefused) || ends.reduce((sum, { jumps = 0 }) => sum + jumps, 0) < jumpsMin) return false;
-  return isBroken(ends, view) || breaksOf(ends, view).some(isCurrent) || isSlow(ends, view);
+  if (ends.some(isRefused)) return false;
+  const count = ends.reduce((sum, { jumps = 0 }) => sum + jumps, 0);
+  // A link that breaks answers few pings, so one jump less suffices.
+  if (breaksOf(ends, view).some(isCurrent)) return count >= jumpsMin - 1;
+  return count >= jumpsMin && (isBroken(ends, view) || isSlow(ends, view));
 }
 
 function resendsOf(links: readonly Link[], view: ClusterView): readonly Observed[] {
