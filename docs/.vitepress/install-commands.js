@@ -16,7 +16,7 @@ export function showWorkingInstall(markdown) {
       const derived = before?.type === 'fence' ? commandsFor(before.content) : '';
       const command = cloneCommand.exec(inline.content)?.[1] ?? derived;
       if (command === '') continue;
-      if (derived !== '') before.meta = { isUnpublished: true };
+      if (derived !== '' || before?.content.startsWith('npm install ')) before.meta = { isUnpublished: true };
       inline.content = inline.content.replace(cloneCommand, 'the command below');
       tokens.splice(
         at + 2,
