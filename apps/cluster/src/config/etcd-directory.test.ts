@@ -2,10 +2,11 @@ import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { writeMemberFile } from '@synod/node/internal';
 import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { readFlags } from './flags.js';
 import { readNodeOptions } from './read-node-options.js';
 
+vi.mock('node:fs/promises', { spy: true });
 afterAll(cleanUp);
 
 async function start(data: string, ...more: string[]) {
@@ -35,6 +36,17 @@ test('a directory that an earlier build has migrated opens, and etcd can no long
   expect(await fs.readFile(path.join(data, 'member.old-2', 'db'), 'utf8')).toBe('outdated');
   expect(await fs.readFile(path.join(data, 'member'), 'utf8')).toContain('synod export');
   expect(await start(data)).toBe('');
+});
+
+test('a migrated directory opens although its member is a mount point, or cannot be read', async () => {
+  const data = await temporaryDirectory('member');
+  await addOwnData(data);
+  await addEtcdData(data, 'outdated');
+  vi.mocked(fs.rename).mockRejectedValueOnce(new Error('a mount point'));
+  expect(await start(data)).toContain('cannot be renamed');
+  const denied = new Error('permission denied');
+  vi.mocked(fs.readdir).mockRejectedValueOnce(denied).mockRejectedValueOnce(denied);
+  expect(await start(data)).toContain('member.old');
 });
 
 test('a member that is moved into a used directory is refused until it is moved away', async () => {

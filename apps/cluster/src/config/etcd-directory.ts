@@ -59,7 +59,15 @@ export async function replaceEtcdDirectory(data: string): Promise<readonly strin
     for (let number = 2; await exists(kept); number++) kept = path.join(data, `${keptName}-${number}`);
     // The imported member ids must be durable first, because a restart does not repeat the import.
     await syncDirectory(data);
-    await retryWhileInUse(() => fs.rename(member, kept));
+    try {
+      await retryWhileInUse(() => fs.rename(member, kept));
+    } catch (error) {
+      // A mount point cannot be renamed. No record is written, because the next start would then refuse `member`.
+      return [
+        `${member} cannot be renamed (${describeThrown(error)}): unmount or move it, because Synod neither serves ` +
+          'nor updates it, and etcd could start on its outdated data',
+      ];
+    }
     notes.push(`${member} was renamed to ${kept}, because Synod neither serves nor updates it`);
   }
   try {
@@ -91,10 +99,11 @@ export async function readImportedMembers(data: string): Promise<readonly NamedM
   return members.some(({ id }) => id === identity?.node?.id) ? members : undefined;
 }
 
+/** A directory that cannot be read, such as one that belongs to etcd's user, is assumed to have entries. */
 async function hasEntries(directory: string): Promise<boolean> {
   const isDirectory = await fs.stat(directory).then(
     (stats) => stats.isDirectory(),
     () => false,
   );
-  return isDirectory && (await fs.readdir(directory)).length > 0;
+  return isDirectory && (await fs.readdir(directory).catch(() => undefined))?.length !== 0;
 }
