@@ -58,3 +58,12 @@ it.each<[string, (value: Value) => Value, Value]>([
   const merged = await mergeChecked(stored, await read(stored), '{"a":2,"b":1}', read);
   expect(JSON.parse(merged)).toEqual(expected);
 });
+
+it('a default that differs at each reading costs no hidden field', async () => {
+  let count = 0;
+  const read = async (text: string) =>
+    JSON.stringify({ rows: JSON.parse(text).rows.map(({ id = ++count, n }: Value) => ({ id, n })) });
+  const stored = '{"rows":[{"id":0,"n":1,"x":7}],"y":8}';
+  const merged = await mergeChecked(stored, await read(stored), '{"rows":[{"id":0,"n":1},{"n":2}]}', read);
+  expect(JSON.parse(merged)).toEqual({ rows: [{ id: 0, n: 1, x: 7 }, { n: 2 }], y: 8 });
+});

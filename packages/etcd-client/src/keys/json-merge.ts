@@ -42,7 +42,12 @@ export async function mergeChecked(
   const wanted = await read(after);
   if (wanted === undefined || (await readsAs(merged, wanted))) return merged;
   const completed = textOf(withFieldsOf(parse(merged), parse(after)));
-  return (await readsAs(completed, wanted)) ? completed : after;
+  const output = await read(completed);
+  if (output === undefined) return after;
+  // A default such as a random id differs at each reading. Then only the fields that `after` has can be compared.
+  const isRepeatable = await readsAs(after, wanted);
+  const compared = (text: string) => (isRepeatable ? parse(text) : withoutHidden(parse(text), parse(after)));
+  return isEqual(compared(output), compared(wanted)) ? completed : after;
 }
 
 /** Adds the fields that only `other` has, at any depth. */
