@@ -106,6 +106,32 @@ it('a migrate that needs the whole state gets it once, and reads of unchanged ke
   expect(migrate.mock.calls.filter(([old]) => old.ids.size === 1100)).toHaveLength(1);
 });
 
+it('a key that migrate leaves alone only while it is empty is tried again', () => {
+  const small = { ids: new Set(ids.slice(0, 1100)), shop: { name: 'pears', sums: [] as number[] } };
+  type Small = typeof small;
+  const migrate = (old: Small) =>
+    old.ids.has(1099)
+      ? { ...old, shop: { ...old.shop, sums: old.shop.sums.map((sum) => sum * 100) } }
+      : expect.unreachable();
+  const first = machine({ initial: small, commands: {} });
+  const own = replicas(first).state.committed;
+  const state = new MachineState(machine({ previous: first, initial: small, migrate, commands: {} }), own);
+  const read = () => state.read(({ shop }: Small) => shop.sums);
+  expect(read()).toEqual([]);
+  (own.root.state as Small).shop.sums.push(5);
+  expect(read).toThrow(OldFormError);
+});
+
+it('a read waits if the whole state shows that every key changes', () => {
+  const small = { ids: new Set(ids.slice(0, 1100)), sum: 5 };
+  const first = machine({ initial: small, commands: {} });
+  const migrate = (old: typeof small) =>
+    old.ids.has(1099) ? { ids: new Set([1]), sum: 500 } : expect.unreachable();
+  const second = machine({ previous: first, initial: small, migrate, commands: {} });
+  const state = new MachineState(second, replicas(first).state.committed);
+  expect(() => state.read((old: typeof small) => old.sum)).toThrow(OldFormError);
+});
+
 it('a sample of nested collections stays small', () => {
   const nest = (depth: number): unknown => (depth === 0 ? 0 : ids.slice(0, 16).map(() => nest(depth - 1)));
   const { state } = new StateSample({ nested: nest(4) }, new Map(), 16);

@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Context, createContext, Script } from 'node:vm';
 import { describeThrown } from '@synod/core/toolkit';
-import type { Key } from '../state/container.js';
+import { childAt, isContainer, type Key, keysOf } from '../state/container.js';
 import { copyPlain } from '../state/plain-data.js';
 import type { Root } from './replicated-machine.js';
 import { type QueryReads, StateSample } from './state-sample.js';
@@ -22,13 +22,23 @@ const widths = [16, 0, 1000];
 /** Time limit of a trial in milliseconds, and the number of trials in a row that may reach it before no more are made. */
 const trialMsMax = 500;
 const timeoutsMax = 3;
+/** Number of trials of the whole state for one version, each of which can delay commands. */
+const wholeTrialsMax = 16;
+
+/** What trials of the whole state have found. */
+interface WholeTrials {
+  readonly version: number;
+  readonly count: number;
+  /** The top-level keys that no trial has changed, each with the highest fill that was tried. `undefined` if the first failed. */
+  readonly unchanged: ReadonlyMap<Key, number> | undefined;
+}
 
 /** The trials of one node. */
 export class TrialMigration {
   readonly #versions: Versions;
   #timeouts = 0;
-  /** The top-level keys that `migrate` has left unchanged in the whole state. Found once, if no sample will do. */
-  #whole: { readonly version: number; readonly unchanged: ReadonlySet<Key> } | undefined;
+  /** The whole state is tried only if no sample will do. */
+  #whole: WholeTrials | undefined;
 
   constructor(versions: Versions) {
     this.#versions = versions;
@@ -37,7 +47,8 @@ export class TrialMigration {
   /** Returns why a query that has made these reads must wait for the newest version, or `undefined` if it need not. */
   reasonToWait({ state, version }: Root, reads: QueryReads): string | undefined {
     const keys = reads.get(state);
-    if (keys === undefined || this.#areUnchanged(keys, version)) return undefined;
+    if (this.#whole?.version !== version) this.#whole = undefined;
+    if (keys === undefined || this.#areUnchanged(keys, state)) return undefined;
     const { newest } = this.#versions;
     let problem = `it takes more than ${trialMsMax} ms`;
     for (const width of this.#timeouts < timeoutsMax ? widths : []) {
@@ -53,32 +64,51 @@ export class TrialMigration {
         break;
       }
     }
-    if (this.#timeouts === 0 && this.#whole?.version !== version)
-      this.#whole = { version, unchanged: this.#tryWhole(state, version) };
-    if (this.#areUnchanged(keys, version)) return undefined;
+    const last = this.#whole;
+    if (this.#timeouts === 0 && (last === undefined || [...keys].every((key) => last.unchanged?.has(key))))
+      this.#whole = { version, count: (last?.count ?? 0) + 1, unchanged: this.#tryWhole(state, version) };
+    if (this.#areUnchanged(keys, state)) return undefined;
     // The types are a last resort: a field can keep its type and change its meaning.
-    const isUnknown = this.#whole?.version !== version || this.#whole.unchanged.size === 0;
+    const isUnknown = this.#whole?.unchanged === undefined;
     if (isUnknown && new StateSample(state, reads, 0).hasTypesOf(newest.initial)) return undefined;
     return `the migration may change what it reads, and fails on a sample of the state: ${problem}`;
   }
 
-  #areUnchanged(keys: ReadonlySet<Key>, version: number): boolean {
-    const whole = this.#whole;
-    return whole?.version === version && [...keys].every((key) => whole.unchanged.has(key));
+  /** `migrate` may have left a value alone only because it was zero or empty, so one that has filled up is tried again. */
+  #areUnchanged(keys: ReadonlySet<Key>, state: Root['state']): boolean {
+    const { unchanged, count = 0 } = this.#whole ?? {};
+    return [...keys].every((key) => {
+      const tried = unchanged?.get(key);
+      return tried !== undefined && (count >= wholeTrialsMax || fillOf(state, key) <= tried);
+    });
   }
 
-  /** Returns the top-level keys that the migration leaves as they are, or none if it fails or takes too long. */
-  #tryWhole(state: Root['state'], version: number): ReadonlySet<Key> {
+  /** Returns the top-level keys that the migration leaves as they are. After a failure, the earlier trials count. */
+  #tryWhole(state: Root['state'], version: number): WholeTrials['unchanged'] {
+    const earlier = this.#whole?.unchanged;
     try {
       return withTimeLimit(() => {
         const migrated = this.#versions.migrate(state, version, this.#versions.newest.version);
         const entries = Object.entries(copyPlain(state, 'the state') as object);
-        return new Set(entries.flatMap(([key, old]) => (isDeepStrictEqual(old, migrated[key]) ? [key] : [])));
+        const same = entries.filter(
+          ([key, old]) => earlier?.has(key) !== false && isDeepStrictEqual(old, migrated[key]),
+        );
+        return new Map(same.map(([key]) => [key, Math.max(fillOf(state, key), earlier?.get(key) ?? 0)]));
       });
     } catch {
-      return new Set();
+      return earlier && new Map([...earlier].map(([key]) => [key, Number.POSITIVE_INFINITY]));
     }
   }
+}
+
+/** Counts the values under a top-level key that are not zero or empty. Of a collection, only the first member counts. */
+function fillOf(state: Root['state'], key: Key): number {
+  const count = (value: unknown): number => {
+    if (!isContainer(value)) return value ? 1 : 0;
+    const children = Array.isArray(value) ? value : [...keysOf(value)].map((each) => childAt(value, each));
+    return children.reduce<number>((sum, child) => sum + count(child), children.length);
+  };
+  return count(new StateSample([childAt(state, key)], new Map(), 1).state);
 }
 
 let runner: { readonly script: Script; readonly context: Context } | undefined;
