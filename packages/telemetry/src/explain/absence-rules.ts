@@ -60,7 +60,8 @@ export function earlierRestarts(node: ObservedNode, view: ClusterView): Symptom 
       ...describeRestarts(opening, restarts, subject),
       severity: 'warning',
       isPast: true,
-      isDue: restarts.recurs,
+      // Clean restarts may be a series of deploys, which says nothing about a next one.
+      isDue: restarts.kind === 'crashed' && restarts.recurs && restarts.isUsualPause,
     },
     [node.id],
     [],

@@ -153,7 +153,8 @@ function unstable({ nodes, between, links }: Place, view: ClusterView): Symptom 
   if (last === undefined) return undefined;
   const isPast = isOver(last.ageMs);
   // Breaks that came with packet loss end with it, and `losing` reports the loss while it lasts.
-  const isDue = links.every(({ jumpsAtBreak = 0 }) => jumpsAtBreak < jumpsMin / 2);
+  const cameWithLoss = links.some(({ jumpsAtBreak = 0 }) => jumpsAtBreak >= jumpsMin / 2);
+  const isDue = !cameWithLoss && losses.some(({ isUsualPause }) => isUsualPause);
   const what =
     isPast && !isDue ? `have broken ${last.count} times` : `keep breaking, ${last.count} times so far`;
   const when = isPast ? `, last ${formatDuration(last.ageMs)} ago` : '';

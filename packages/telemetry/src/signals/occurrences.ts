@@ -63,6 +63,7 @@ export class Occurrences {
       ageMs: Math.round(nowMs - run.lastAtMs),
       firstAgeMs: Math.round(nowMs - run.firstAtMs),
       recurs: recurs(run, nowMs, this.#burstMs),
+      isUsualPause: isUsualPause(run, nowMs),
       detail: run.detail,
     }));
   }
@@ -78,4 +79,11 @@ function recurs({ episodes, lastAtMs }: Run, nowMs: number, burstMs: number): bo
   if (first === undefined || third === undefined) return false;
   if (third - first > burstMs && episodes.length < episodesKept) return false;
   return nowMs - lastAtMs < Math.min(Math.max(0.75 * (third - first), limits.recentMs), recurringMsMax);
+}
+
+/** Compares the present pause with the second longest one, because a single long pause lies between separate faults. */
+function isUsualPause({ episodes, lastAtMs }: Run, nowMs: number): boolean {
+  const pausesMs = episodes.slice(1).map((atMs, before) => atMs - (episodes[before] ?? atMs));
+  const [, usualMs = 0] = pausesMs.sort((left, right) => right - left);
+  return nowMs - lastAtMs < 1.5 * usualMs;
 }
