@@ -24,7 +24,8 @@ it.each([
   ['a new one inherits nothing', rows, seen, '[{id:3,n:3},{id:2,n:2}]', '[{id:3,n:3},{id:2,n:2,x:8}]'],
   ['the only known field is edited', '[{n:1,x:7}]', '[{n:1}]', '[{n:2}]', '[{n:2,x:7}]'],
   ['nor one with another id', '[{id:1,n:1,x:7}]', '[{id:1,n:1}]', '[{id:2,n:1}]', '[{id:2,n:1}]'],
-  ['or another name', '[{u:"a",s:1,x:7}]', '[{u:"a",s:1000}]', '[{u:"b",s:1000}]', '[{u:"b",s:1}]'],
+  ['a name changes', '[{u:"a",s:1}]', '[{u:"a",s:1000}]', '[{u:"b",s:1000}]', '[{u:"b",s:1}]'],
+  ['a name stands for an id', '[{u:"a",n:1,x:7}]', '[{u:"a",n:1}]', '[{u:"a",n:2}]', '[{u:"a",n:2,x:7}]'],
   ['the id outweighs other fields', rows, seen, '[{id:2,n:1}]', '[{id:2,n:1,x:8}]'],
   ['sorted and converted', rows, '[{id:2,n:20},{id:1,n:10}]', '[{id:1,n:10}]', '[{id:1,n:1,x:7}]'],
   ['the schema sorts', rows, '[{id:2,n:2},{id:1,n:1}]', '[{id:2,n:2}]', '[{id:2,n:2,x:8}]'],
@@ -34,6 +35,17 @@ it.each([
     text.replace(/([a-z_]+):/g, '"$1":'),
   );
   expect(mergeJson(stored, before, after)).toBe(merged);
+});
+
+it.each([
+  ['its first text changes', '[{s:"todo",u:"a",x:7}]', '[{s:"done",u:"a"}]'],
+  ['two swap a text', '[{r:"p",h:"a",x:7},{r:"s",h:"b",x:8}]', '[{r:"s",h:"a"},{r:"p",h:"b"}]'],
+  ['it has texts of two', '[{r:"p",h:"a",x:7},{r:"s",h:"b",x:8}]', '[{r:"p",h:"b"}]'],
+])('an edit of an element with hidden fields and no id is refused if %s', (_, ...texts) => {
+  const [stored = '', after = ''] = texts.map((text) => text.replace(/([a-z]):/g, '"$1":'));
+  const before = stored.replace(/,"x":\d/g, '');
+  expect(() => mergeJson(stored, before, after)).toThrow('update cannot tell');
+  expect(mergeJson(` ${before}`, before, after)).toBe(after);
 });
 
 it('texts and names that look like JSON stay texts', () => {

@@ -4,6 +4,8 @@
  * numbers. So this is a three-way merge of the *stored* value, the value *before* the function, and the value *after* it.
  */
 
+import { InvalidArgumentError } from '@synod/core';
+
 /** A JSON value in which each scalar is still its source text. */
 type Tree = string | Tree[] | Fields;
 type Fields = Map<string, Tree>;
@@ -14,6 +16,8 @@ const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"(\s*:)?|[^\s,:[\]{}"]+/g;
 /**
  * Returns the JSON text to store. Where `before` and `after` agree, it has what is stored. That includes the fields that
  * neither has. All arguments must be valid JSON.
+ *
+ * @throws InvalidArgumentError when it is unclear to which element of an array some hidden fields belong.
  */
 export function mergeJson(stored: string, before: string, after: string): string {
   if (stored === before) return after;
@@ -84,6 +88,7 @@ function merge(stored: Tree | undefined, before: Tree | undefined, after: Tree):
   if (!Array.isArray(stored) || !Array.isArray(before) || !Array.isArray(after)) return after;
   const sources = sourcesOf(stored, before);
   const origins = originsOf(before, after);
+  demandClearOrigins(sources, before, after, origins);
   return after.map((element, at) => {
     const origin = origins[at];
     if (origin === undefined) return element;
@@ -94,6 +99,41 @@ function merge(stored: Tree | undefined, before: Tree | undefined, after: Tree):
     const isSame = id === undefined || fieldsOf(element).includes(id);
     return merge(isSame ? source : withoutHidden(source, read), read, element);
   });
+}
+
+/**
+ * Refuses an edit that could drop hidden fields or move them to another element. An edited object without an `id` is
+ * unclear if the field that stands in for its id has changed, or if it shares a text with another changed element.
+ */
+function demandClearOrigins(
+  sources: readonly Tree[],
+  before: readonly Tree[],
+  after: readonly Tree[],
+  origins: readonly (number | undefined)[],
+): void {
+  const kept = new Set(after.map(textOf));
+  const textsOf = (tree: Tree) => fieldsOf(tree).filter((field) => field.endsWith('"'));
+  const byText = positionsBy(before, (element) => (kept.has(textOf(element)) ? [] : textsOf(element)));
+  const hasHidden = (at: number) => {
+    const source = sources[at];
+    return source !== undefined && !isEqual(withoutHidden(source, before[at]), source);
+  };
+  for (const [at, element] of after.entries()) {
+    const origin = origins[at] ?? -1;
+    const read = before[origin];
+    if (!(read instanceof Map) || read.has('id') || isEqual(read, element)) continue;
+    const rivals = textsOf(element).flatMap((field) => {
+      const [only, other] = byText.get(field) ?? [];
+      return only === undefined || only === origin || other !== undefined ? [] : [only];
+    });
+    const id = idOf(read);
+    const isClear = rivals.length === 0 && (id === undefined || fieldsOf(element).includes(id));
+    if (isClear || ![origin, ...rivals].some(hasHidden)) continue;
+    throw new InvalidArgumentError(
+      `update cannot tell from which stored element the element ${at} of an array comes, and the stored ones have fields ` +
+        'that the schema does not list: let the schema keep unknown fields, as z.looseObject does, or give the elements an id',
+    );
+  }
 }
 
 function mergeFields(stored: Fields, before: Fields, after: Fields): Fields {
