@@ -31,4 +31,11 @@ describe.each(Object.entries({ RingHash, Maglev }))('%s with backups', (_, Strat
     expect(new Set(during)).toEqual(new Set(['x', 'y']));
     expect(owners(balancer, ['a', 'b', 'c'])).toEqual(during);
   });
+
+  it('moves no key between the backups when the failed endpoints are removed', () => {
+    const balancer = new Balancer({ strategy: new Strategy(), endpoints: [...preferred, ...backups] });
+    const during = owners(balancer, ['a', 'b', 'c']);
+    balancer.update(backups);
+    expect(owners(balancer).filter((id, key) => id !== during[key]).length).toBe(0);
+  });
 });
