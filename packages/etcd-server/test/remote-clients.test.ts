@@ -1,6 +1,6 @@
 /** A port without credentials serves clients of other machines only after a login. */
 import { EventEmitter, once } from 'node:events';
-import { request } from 'node:http';
+import { Agent, request } from 'node:http';
 import { Server, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
@@ -111,8 +111,11 @@ it('asks a web page for a login, if DNS rebinding may have led it to loopback', 
   const endpoint = `http://127.0.0.1:${new URL(node.endpoint).port}`;
   const call = jsonClient({ endpoint });
   await call('kv/put', { key, value: btoa('hunter2') });
+  // All requests share one connection, as those of a proxy do.
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+  onTestFinished(() => agent.destroy());
   const ask = async (path: string, headers: Record<string, string>, body?: string) => {
-    const sent = request(endpoint + path, { method: body ? 'POST' : 'GET', headers, agent: false });
+    const sent = request(endpoint + path, { method: body ? 'POST' : 'GET', headers, agent });
     return await text((await once(sent.end(body), 'response'))[0]);
   };
   const get = (host: string, login = {}) => ask('/v1/kv/key', { host, ...login });
