@@ -64,11 +64,11 @@ it('starts on a full disk in a directory that has not been shared yet', async ()
   const opening = vi.spyOn(StoreHost.prototype, 'open');
   let mark: MockInstance | undefined;
   vi.mocked(open).mockImplementation(async (file, ...rest) => {
-    // Only a write of the storage releases its reserve.
-    if (mark?.mock.calls.length || !String(file).endsWith('shared-port'))
+    // Only a write of the storage releases its reserve, and the storage takes the space back the first time.
+    if ((mark?.mock.calls.length ?? 0) > 2 || !String(file).endsWith('shared-port'))
       return await real.open(file, ...rest);
     const { node } = (opening.mock.contexts[0] as StoreHost).opened();
-    mark = vi.spyOn(node.platform.storage.incarnations, 'mark');
+    mark ??= vi.spyOn(node.platform.storage.incarnations, 'mark');
     throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC', syscall: 'write' });
   });
   onTestFinished(() => void vi.mocked(open).mockReset());

@@ -18,6 +18,8 @@ const unproven = { countMax: 64, timeoutMs: 10_000 };
 const drainMs = 1000;
 /** Name of a mark that exists only for a moment. Writing it makes the storage release a part of its reserved space. */
 const roomMark = 'making-room';
+/** Attempts to write the file on a full disk. The storage may refill its reserve before the released space is used. */
+const publishAttemptsMax = 10;
 
 /** Listens on a loopback port that the system chooses, and publishes it in the data directory. */
 export class SharedPort {
@@ -78,13 +80,15 @@ export class SharedPort {
 
   /** The first start needs space for the file, and a full disk must not keep the application from deleting data. */
   async #publish(directory: string, port: number): Promise<SharedAccess> {
-    try {
-      return await publishAccess(directory, port);
-    } catch (error) {
-      if (!isSynodError(error) || !['ENOSPC', 'EDQUOT'].includes(Object(error.cause).code)) throw error;
-      const { incarnations } = this.#node.platform.storage;
-      for (const text of ['true', undefined]) await incarnations.mark?.(roomMark, text);
-      return await publishAccess(directory, port);
+    const { incarnations } = this.#node.platform.storage;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        if (attempt > 1) for (const text of ['true', undefined]) await incarnations.mark?.(roomMark, text);
+        return await publishAccess(directory, port);
+      } catch (error) {
+        const isFull = isSynodError(error) && ['ENOSPC', 'EDQUOT'].includes(Object(error.cause).code);
+        if (!isFull || attempt === publishAttemptsMax) throw error;
+      }
     }
   }
 
