@@ -45,7 +45,7 @@ const parts: Readonly<Record<string, Part>> = {
     measure: measureLargeStore,
   },
   engine: {
-    title: 'Engine only: three nodes in one thread, no disk, all messages encoded and decoded, 64 B commands',
+    title: 'Engine only: three nodes in one thread, no disk, all messages encoded and decoded',
     measure: async (options) => [await measureEngines(options)],
   },
   embedded: {
