@@ -147,7 +147,8 @@ async function startNode(id: 'n1' | 'n2', engine: string, directory: string) {
   const node = new Program([
     ...['node', '--id', id, '--cluster', 'fixture', '--engine', engine, '--data', directory],
     ...['--peers', `n1=ws://${host}:${leaderPort},n2=ws://${host}:${tapPort}`, '--snapshot-entries', '6'],
-    ...['--client-listen', `127.0.0.1:${port}`],
+    // A recorded handshake cannot prove a secret.
+    ...['--client-listen', `127.0.0.1:${port}`, '--insecure-allow-any-peer'],
     ...(id === 'n2' ? ['--listen', `127.0.0.1:${port + 1}`, '--election-timeout-ms', '500000'] : []),
   ]);
   return { node, url: `http://127.0.0.1:${port}`, peerPort: port + 1 };
