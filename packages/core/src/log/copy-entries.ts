@@ -2,9 +2,6 @@
 import type { Bytes } from '../encoding/bytes.js';
 import type { Entry } from './entry.js';
 
-/** V8 keeps an array of up to this length on its heap, where it costs less than a view. */
-const shortBytesMax = 64;
-
 /** Copies share one allocation up to this size. A copy that is still in use keeps its whole block alive. */
 const blockBytesMax = 256 * 1024;
 
@@ -17,15 +14,14 @@ export class BatchCopier {
 
   /** @param items - The items whose data will be copied. */
   constructor(items: readonly { readonly data: Uint8Array }[]) {
-    for (const { data } of items) if (data.length > shortBytesMax) this.#remaining += data.length;
+    for (const { data } of items) this.#remaining += data.length;
   }
 
   /** Returns a copy of the data of an item. */
   copy(data: Uint8Array): Bytes {
     const { length } = data;
     // The constructor copies a Buffer too, unlike slice().
-    if (length <= shortBytesMax || (length > this.#free && length >= this.#remaining))
-      return new Uint8Array(data);
+    if (length === 0 || (length > this.#free && length >= this.#remaining)) return new Uint8Array(data);
     if (this.#block === undefined || length > this.#free) {
       this.#free = Math.max(length, Math.min(this.#remaining, blockBytesMax));
       this.#block = new ArrayBuffer(this.#free);
