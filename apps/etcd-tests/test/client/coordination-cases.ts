@@ -109,7 +109,8 @@ export function locks(it: Define): void {
 
   it('clear spares the keys of locks, and no other key can pass for one', async (fixture) => {
     const { client } = fixture;
-    const [cache, session] = [client.keys('cache/', 'text'), await client.session()];
+    const cache = client.keys('cache/', 'text');
+    const session = await client.session();
     const locks = [await client.lock('cache'), await client.lock('cache/m')];
     const from = await cache.put('', 'first', { session });
     await client.txn({ write: ['g', 'm/z', 'z'].map((key) => cache.putting(key, '')) });

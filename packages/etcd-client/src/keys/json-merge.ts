@@ -92,7 +92,8 @@ function merge(stored: Tree | undefined, before: Tree | undefined, after: Tree):
   return after.map((element, at) => {
     const origin = origins[at];
     if (origin === undefined) return element;
-    const [source, read] = [sources[origin], before[origin]];
+    const source = sources[origin];
+    const read = before[origin];
     if (source === undefined || read === undefined) return element;
     // An element with another id may be another record, which must not get the hidden fields of this one.
     const id = idOf(read);
