@@ -50,7 +50,7 @@ export { type NoEndpoint, type Outcome, Pick, type PickContext } from './pick.js
 export { Hedging, type HedgingOptions, RetryBudget, type RetryBudgetOptions } from './retries.js';
 export type { EndpointView } from './slot-table.js';
 export { AdaptiveRoundRobin } from './strategies/adaptive-round-robin.js';
-export type { HashOptions } from './strategies/hashing.js';
+export type { HashOptions, HashTable } from './strategies/hashing.js';
 export type { FailurePenaltyOptions } from './strategies/least-request.js';
 export { LeastRequest } from './strategies/least-request.js';
 export { Maglev, type MaglevOptions } from './strategies/maglev.js';
