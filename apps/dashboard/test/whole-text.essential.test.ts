@@ -77,6 +77,8 @@ it('opens the whole key and value of an entry of the committed log', async () =>
   await send('Put', `${longKey}C`, `newest ${longValue}`);
   await button('Show all', page.locator('.log-entry', { hasText: 'newest' })).tap();
   const dialog = page.getByRole('dialog', { name: 'Entry' });
+  // The page fetches the entry first.
+  await dialog.locator('pre').waitFor();
   expect(await dialog.locator('pre').allInnerTexts()).toEqual([`put "${longKey}C" = "newest ${longValue}"`]);
   await button('Close', dialog).click();
 });
