@@ -1,7 +1,7 @@
 /** A fake connection for the unit tests of calls. */
 import { deferred } from '@synod/core/toolkit';
-import type { ExchangeItem, ExchangeLink } from '../src/calls/exchange-items.js';
-import type { PushResult } from '../src/connection/lane-queue.js';
+import type { ExchangeItem } from '../src/calls/exchange-items.js';
+import type { ExchangeLink, PushResult } from '../src/calls/exchange-link.js';
 
 /** A connection that records the items and refuses them if the test says so. */
 export class RecordingLink implements ExchangeLink {

@@ -1,10 +1,11 @@
 /** A call of a peer while it is served: its deadline, its abort signal, and its place in the order of starts. */
 import type { Clock, NodeId } from '@synod/core';
 import { type CallbackGuard, isCallRefusal, timerDelayMs } from '@synod/core/toolkit';
-import { type CallHandler, createGuardedController, type IncomingCall } from '../callbacks.js';
 import type { TransportSettings } from '../options.js';
+import type { CallHandler, IncomingCall } from './call-handler.js';
 import { ExchangeError, indefiniteFailure } from './exchange-error.js';
 import type { ExchangeItem, Failure } from './exchange-items.js';
+import { createGuardedController } from './guarded-signal.js';
 import type { StartOrder } from './start-order.js';
 
 /** A call as it arrives. */

@@ -29,6 +29,7 @@ import {
 } from '@synod/core';
 import { helloRefusalCodes } from '@synod/core/toolkit';
 import { beginFrame, endFrame, openFrame } from '@synod/integrity';
+import { printable } from '../calls/printable.js';
 
 /** First payload byte of each kind of frame. */
 export const frameKind = { hello: 1, welcome: 2, refuse: 3, batch: 4, proof: 5 } as const;
@@ -44,9 +45,6 @@ export const nonceBytes = 32;
 
 /** Length of a proof, in bytes. */
 const proofBytes = 32;
-
-/** Maximum length of a refusal's reason, sent or received, in UTF-16 code units. Longer ones are truncated. */
-const reasonUnitsMax = 250;
 
 /** Which end of the connection this side is. */
 export type HandshakeRole = 'dialer' | 'listener';
@@ -167,15 +165,6 @@ export function openHandshakeFrame(bytes: Uint8Array): HandshakeFrame {
         `expected a hello, proof, welcome or refuse frame, received a frame of kind ${kind}`,
       );
   }
-}
-
-/**
- * Sanitizes a string so that it can be logged on one line. Used for text sent to or received from a peer.
- *
- * @returns At most 250 characters, without control characters.
- */
-export function printable(text: string): string {
-  return text.slice(0, reasonUnitsMax).replace(/\p{C}/gu, ' ');
 }
 
 function readHello(reader: ByteReader): Hello {

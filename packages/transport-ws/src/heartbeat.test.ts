@@ -1,6 +1,6 @@
 import type { Clock } from '@synod/core';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startHeartbeat } from './connection.js';
+import { startHeartbeat } from './heartbeat.js';
 
 /** A clock with one timer at a time, which the test runs manually. */
 class OneTimer implements Clock {

@@ -1,6 +1,6 @@
 import { Random } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { Backoff } from './peer-link.js';
+import { Backoff } from './backoff.js';
 
 function drawsOf(seed: number): () => number {
   const random = new Random(seed);
