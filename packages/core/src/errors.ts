@@ -87,7 +87,7 @@ export function withUnknownEffect(thrown: unknown): unknown {
 
 /**
  * The handler of a remote call throws this error to report that it has changed nothing. The caller gets the error's
- * code, message and `retryable`, with the effect `none`. Every other error of a handler has the effect `unknown`.
+ * code, message, `retryable` and `data`, with the effect `none`. Every other error of a handler has the effect `unknown`.
  *
  * @remarks This error tells the caller that the entire handler had no effect. So do not throw it from a helper function
  * that may run after the handler has already changed something.
@@ -100,13 +100,17 @@ export function withUnknownEffect(thrown: unknown): unknown {
  * ```
  */
 export class CallRefusedError extends SynodError {
+  /** Details for the caller: any value that a typed call can carry. */
+  readonly data: unknown;
+
   /** @throws InvalidArgumentError when the code or the message is not a string. */
-  constructor(init: Omit<SynodErrorInit, 'effect'>) {
+  constructor(init: Omit<SynodErrorInit, 'effect'> & { readonly data?: unknown }) {
     if (typeof init?.code !== 'string' || typeof init.message !== 'string')
       throw new InvalidArgumentError(
         `the refusal is ${describeContent(init)}: it must be an object with the strings code and message`,
       );
     super({ code: init.code, message: init.message, retryable: init.retryable, cause: init.cause });
+    this.data = init.data;
     Object.defineProperty(this, refusalBrand, { value: true });
   }
 }

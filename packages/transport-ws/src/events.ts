@@ -99,8 +99,8 @@ export type TransportEvent =
     }
   /**
    * The handler of a call from `peer` threw `error`, or its result could not be sent. Two kinds of error are expected
-   * and emit no event: a `CallRefusedError` that has no `cause`, and the `reason` of the call's aborted signal, whether
-   * it is thrown itself or is the `cause` of an error other than `CallRefusedError`.
+   * and emit no event: a `CallRefusedError` or `CallFailedError` that has no `cause`, and the `reason` of the call's
+   * aborted signal, whether it is thrown itself or is the `cause` of an error of another class.
    */
   | {
       readonly type: 'handlerFailed';

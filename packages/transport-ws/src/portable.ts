@@ -10,6 +10,10 @@ import { parseOptions, portableOptionNames, type WebSocketTransportOptions } fro
 import type { WebSocketTransport } from './transport-contract.js';
 import { SocketTransport } from './websocket-transport.js';
 
+export { CallRefusedError } from '@synod/core';
+export { CallFailedError, ExchangeError } from './calls/exchange-error.js';
+export { typedCalls } from './calls/typed-calls.js';
+export { withSchema } from './calls/typed-handlers.js';
 export type { PeerSocket, PeerSocketEvents } from './connection/peer-socket.js';
 
 /** Opens and accepts the sockets of one node. */

@@ -3,7 +3,7 @@ import { deferred } from '@synod/core/toolkit';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { sealHello, sealProof, sealWelcome } from '../src/handshake/handshake-frames.js';
 import { parseTokens, TokenProof } from '../src/handshake/token-proof.js';
-import { helloOfA, listenAsRawPeer, RawPeer } from './raw-peer.js';
+import { helloOfA, linkSettings, listenAsRawPeer, RawPeer } from './raw-peer.js';
 import { bytesOf, closeNodes, startNode, untilUp, urlOf } from './test-node.js';
 
 afterEach(closeNodes);
@@ -32,7 +32,7 @@ describe('nodes with a shared token', () => {
     rawPeer.socket.send(sealProof(proof.prove('dialer', hello, rawPeer.messages[0] ?? hello)));
     expect(await rawPeer.frame(1)).toMatchObject({ type: 'proof' });
     expect(await rawPeer.frame(2)).toMatchObject({ type: 'welcome' });
-    rawPeer.socket.send(sealWelcome());
+    rawPeer.socket.send(sealWelcome(linkSettings));
     await untilUp(b, 'a');
     for (const message of rawPeer.messages) expect(Buffer.from(message).includes(token)).toBe(false);
   });
@@ -72,7 +72,7 @@ describe('without the token', () => {
     listener.socket.send(sealHello(helloOfA({ id: 'b', wantedId: 'a', nonce: new Uint8Array(32) })));
     expect(await listener.frame(1)).toMatchObject({ type: 'proof' });
     listener.socket.send(listener.messages[1] ?? expect.unreachable());
-    listener.socket.send(sealWelcome());
+    listener.socket.send(sealWelcome(linkSettings));
     expect(await listener.frame(2)).toMatchObject({ type: 'refuse', refusal: { code: 'UNAUTHENTICATED' } });
     expect(a.recorder.all('admit')).toEqual([]);
   });
@@ -102,10 +102,10 @@ describe('without the token', () => {
     await live.frame(0);
     const proofFrame = sealProof(proof.prove('dialer', hello, live.messages[0] ?? hello));
     live.socket.send(proofFrame);
-    live.socket.send(sealWelcome());
+    live.socket.send(sealWelcome(linkSettings));
     await untilUp(b, 'a');
     const replay = await RawPeer.connect(urlOf(b));
-    for (const frame of [hello, proofFrame, sealWelcome()]) replay.socket.send(frame);
+    for (const frame of [hello, proofFrame, sealWelcome(linkSettings)]) replay.socket.send(frame);
     expect(await replay.frame(1)).toMatchObject({ type: 'refuse', refusal: { code: 'UNAUTHENTICATED' } });
     await replay.closed;
     expect(b.transport.stats().refusals.UNAUTHENTICATED).toBe(1);

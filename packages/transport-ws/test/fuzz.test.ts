@@ -10,7 +10,7 @@ import { BatchReader } from '../src/connection/batch.js';
 import { Handshake } from '../src/handshake/handshake.js';
 import { sealHello, sealProof, sealRefusal, sealWelcome } from '../src/handshake/handshake-frames.js';
 import { parseTokens, TokenProof } from '../src/handshake/token-proof.js';
-import { helloOfA } from './raw-peer.js';
+import { helloOfA, linkSettings } from './raw-peer.js';
 
 const inputs = Number(process.env.SYNOD_FUZZ_INPUTS ?? 4_000);
 const random = new Random('fuzz');
@@ -25,7 +25,7 @@ const seeds: readonly (() => Uint8Array)[] = [
   () => sealHello(helloOfA({ versions, nonce: noise(32) })),
   () => sealHello(helloOfA()),
   () => sealProof(noise(32)),
-  () => sealWelcome(),
+  () => sealWelcome(linkSettings),
   () => sealRefusal({ code: 'WRONG_NODE', reason: 'no' }),
   () => sealFrame(Uint8Array.of(4, 0, 3, 1, 2, 3, 0, 0)),
   () => sealFrame(exchangeFrame()),

@@ -5,11 +5,20 @@ import { type RawData, WebSocket, WebSocketServer } from 'ws';
 import {
   type HandshakeFrame,
   type Hello,
+  type LinkSettings,
   openHandshakeFrame,
   sealHello,
   sealWelcome,
 } from '../src/handshake/handshake-frames.js';
 import { incarnationOf } from './test-node.js';
+
+/** What a raw peer announces in its welcome. The other side's own settings are stricter, and so they apply. */
+export const linkSettings: LinkSettings = {
+  heartbeatMs: 2 ** 31 - 1,
+  frameBytesMax: 2 ** 30,
+  callsOpenMax: 2 ** 20,
+  callBytesMax: 2 ** 40,
+};
 
 /** One end of a connection, with all messages that it received. */
 export class RawPeer {
@@ -56,14 +65,14 @@ export class RawPeer {
   async completeHandshake(hello: Partial<Hello> = {}): Promise<void> {
     this.socket.send(sealHello(helloOfA(hello)));
     await this.frame(1);
-    this.socket.send(sealWelcome());
+    this.socket.send(sealWelcome(linkSettings));
   }
 }
 
 /** Returns the hello that node `a` sends to node `b`. */
 export function helloOfA(other: Partial<Hello> = {}): Hello {
   return {
-    versions: { least: 1, greatest: 1 },
+    versions: { least: 2, greatest: 2 },
     cluster: 'test',
     id: 'a',
     wantedId: 'b',

@@ -8,7 +8,7 @@ import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { Handshake } from '../src/handshake/handshake.js';
 import { sealHello, sealRefusal, sealWelcome } from '../src/handshake/handshake-frames.js';
-import { helloOfA, RawPeer } from './raw-peer.js';
+import { helloOfA, linkSettings, RawPeer } from './raw-peer.js';
 import { closeNodes, portOf, startNode, type TestNode, urlOf } from './test-node.js';
 
 afterEach(closeNodes);
@@ -74,7 +74,7 @@ it('neither limit applies to the batches that arrive in one read with the welcom
   rawPeer.socket.send(sealHello(helloOfA()));
   await rawPeer.frame(1);
   tcp.cork();
-  rawPeer.socket.send(sealWelcome());
+  rawPeer.socket.send(sealWelcome(linkSettings));
   for (let batch = 0; batch < 1000; batch++) rawPeer.socket.send(sealFrame(Uint8Array.of(4, 0, 0)));
   tcp.uncork();
   await expect.poll(() => b.recorder.payloads.length).toBe(1000);

@@ -9,7 +9,10 @@ export interface IncomingCall {
   readonly method: string;
   /** The caller's data. The handler may keep it, change it, or transfer it to a worker. */
   readonly payload: Uint8Array<ArrayBuffer>;
-  /** Time at which the caller stops waiting, on this transport's clock. Pass it on to calls that the handler makes. */
+  /**
+   * Time at which the caller stops waiting, on this transport's clock. Pass it on to calls that the handler makes.
+   * `Infinity` for a stream without a time limit.
+   */
   readonly deadline: number;
   /** Aborted when the caller cancels, the deadline passes or the connection ends. Then nobody waits for the answer. */
   readonly signal: AbortSignal;

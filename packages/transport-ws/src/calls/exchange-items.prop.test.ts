@@ -2,6 +2,7 @@ import { ByteWriter, DecodeError } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type ExchangeItem, itemTag, readItem, writeItemHead } from './exchange-items.js';
+import { writePayload } from './payload.js';
 
 const id = fc.oneof(fc.nat(300), fc.constant(Number.MAX_SAFE_INTEGER));
 const payload = fc.uint8Array({ maxLength: 300 });
@@ -15,16 +16,26 @@ const failure = fc.record({
   retryable: fc.boolean(),
 });
 const item: fc.Arbitrary<ExchangeItem> = fc.oneof(
-  fc.record({ type: fc.constant('call' as const), id, method: name, remainingMs: id, payload }),
+  fc.record({
+    type: fc.constantFrom('call' as const, 'open' as const),
+    id,
+    method: name,
+    remainingMs: id,
+    payload,
+  }),
   fc.record({ type: fc.constant('reply' as const), id, payload }),
-  fc.record({ type: fc.constant('failure' as const), id, failure }),
+  fc.record({ type: fc.constant('item' as const), id, payload }),
+  fc.record({ type: fc.constant('credit' as const), id, bytes: id }),
+  fc.record({ type: fc.constant('end' as const), id }),
+  fc.record({ type: fc.constant('cancelled' as const), id }),
+  fc.record({ type: fc.constant('failure' as const), id, failure, payload }),
   fc.record({ type: fc.constant('cancel' as const), id }),
   fc.record({ type: fc.constantFrom('draining' as const, 'beat' as const) }),
 );
 
 function bodyOf(one: ExchangeItem): Uint8Array {
   const writer = new ByteWriter();
-  writer.raw(writeItemHead(writer, one));
+  writePayload(writer, writeItemHead(writer, one));
   return writer.take();
 }
 
@@ -61,6 +72,11 @@ describe('encoding of calls', () => {
       written({ type: 'reply', id: 300, payload: bytes }),
       written({ type: 'failure', id: 1, failure: refused }),
       written({ type: 'cancel', id: 1 }),
+      written({ type: 'open', id: 1, method: 'a', remainingMs: 0, payload: bytes }),
+      written({ type: 'item', id: 1, payload: [bytes, bytes] }),
+      written({ type: 'credit', id: 1, bytes: 300 }),
+      written({ type: 'end', id: 1 }),
+      written({ type: 'cancelled', id: 1 }),
       written({ type: 'draining' }),
       written({ type: 'beat' }),
     ]).toMatchInlineSnapshot(`
@@ -69,8 +85,13 @@ describe('encoding of calls', () => {
         "2 ac02aabb",
         "3 01010001410162",
         "4 01",
+        "5 01016100aabb",
+        "6 01aabbaabb",
+        "7 01ac02",
+        "8 01",
+        "9 01",
+        "10 ",
         "11 ",
-        "12 ",
       ]
     `);
   });

@@ -93,6 +93,12 @@ export interface CallPort<Role = 'mesh' | 'server' | 'client'> {
   exchangeWith(peer: NodeId, method: string): Exchange;
 }
 
+/** A transport of the mesh, as `typedCalls` accepts it. */
+export interface CallMesh {
+  /** For `typedCalls` only. */
+  readonly '~calls': { readonly role: 'mesh' };
+}
+
 /** A server, as `typedCalls` accepts it. */
 export interface CallServer<Identity> {
   /** For `typedCalls` only. `identity` carries a type, and never has a value. */

@@ -29,3 +29,20 @@ export function copyPayload(payload: Payload): Uint8Array<ArrayBuffer> {
   }
   return copy;
 }
+
+/** Below this length, a copy is too cheap to be worth avoiding. */
+const viewBytesMin = 64 * 1024;
+
+/**
+ * Returns received bytes in an array that the user may keep, change or transfer. It is a view only if the bytes are most
+ * of their message, so that they keep little else alive, and are its end, so that nothing unread is lost by a transfer.
+ *
+ * @param keepsMessages - Whether the memory of the message is never reused.
+ */
+export function ownBytes(bytes: Uint8Array, keepsMessages = false): Uint8Array<ArrayBuffer> {
+  const { length } = bytes;
+  if (!keepsMessages || length < viewBytesMin) return new Uint8Array(bytes);
+  const { buffer, byteOffset } = bytes as Uint8Array<ArrayBuffer>;
+  const isView = byteOffset < length && byteOffset + length === buffer.byteLength;
+  return isView ? new Uint8Array(buffer, byteOffset, length) : new Uint8Array(bytes);
+}

@@ -1,21 +1,39 @@
-/** A call of a peer while it is served: its deadline, its abort signal, and its place in the order of starts. */
-import type { Clock, NodeId } from '@synod/core';
-import { type CallbackGuard, isCallRefusal, timerDelayMs } from '@synod/core/toolkit';
-import type { TransportSettings } from '../options.js';
-import type { CallHandler, IncomingCall } from './call-handler.js';
-import { ExchangeError, indefiniteFailure } from './exchange-error.js';
-import type { ExchangeItem, Failure } from './exchange-items.js';
+/**
+ * A call or stream of a peer while it is served: its deadline, its abort signal, its place in the order of starts, and
+ * the sending of its answers.
+ */
+import { DecodeError, type NodeId } from '@synod/core';
+import { timerDelayMs } from '@synod/core/toolkit';
+import type { IncomingCall } from './call-handler.js';
+import {
+  CallFailedError,
+  ExchangeError,
+  type ExchangeErrorCode,
+  indefiniteFailure,
+  isForCaller,
+} from './exchange-error.js';
+import {
+  type AnswerItem,
+  type CallItem,
+  creditOf,
+  type Failure,
+  streamWindowBytes,
+} from './exchange-items.js';
+import type { ExchangeLink, ExchangeSettings, PushResult } from './exchange-link.js';
 import { createGuardedController } from './guarded-signal.js';
+import { copyPayload, nothing, ownBytes, type Payload, payloadBytes } from './payload.js';
 import type { StartOrder } from './start-order.js';
 
-/** A call as it arrives. */
-export type CallItem = Extract<ExchangeItem, { type: 'call' }>;
-
-/**
- * The handlers of `typedCalls`. They run as soon as their call arrives, so that several schemas can work at the same
- * time, and wait for their turn with {@link startAfter}. Nobody else has their answers, so those need no copy.
- */
-export const typedHandlers = new WeakSet<CallHandler>();
+/** What the served calls of one connection share. */
+export interface Serving {
+  readonly link: ExchangeLink;
+  readonly settings: ExchangeSettings;
+  readonly order: StartOrder<ServedCall>;
+  /** Called when a call was answered, or its caller has given up. */
+  readonly onEnded: () => void;
+  /** Size of the answers that wait for room in the send queue, in bytes. */
+  waitingBytes: number;
+}
 
 /**
  * The call whose handler runs and has not awaited anything yet. Only such a call can make later ones wait. It is not
@@ -43,28 +61,42 @@ export class ServedCall implements IncomingCall {
   readonly method: string;
   readonly payload: Uint8Array<ArrayBuffer>;
   readonly deadline: number;
+  readonly identity: unknown;
+  readonly id: number;
+  readonly isStream: boolean;
+  /** Length of the payload on arrival. The handler may transfer the payload to a worker, which empties it. */
+  readonly inputBytes: number;
+  /** Whether the caller has cancelled the call, and waits to hear that it has ended. */
+  isCancelled = false;
+  stopTimer: (() => void) | undefined;
+  /** Ends the source of a stream. Called at an abort. */
+  stopSource: (() => void) | undefined;
   /** Why the caller has stopped waiting; `undefined` while it still waits. */
   #failure: Failure | undefined;
   #controller: AbortController | undefined;
-  stopTimer: (() => void) | undefined;
-  readonly #order: StartOrder<ServedCall>;
-  readonly #guard: CallbackGuard;
-  readonly #onAborted: () => void;
+  #credit = streamWindowBytes;
+  /** Ends the current wait for room or credit. */
+  #wake: ((mayContinue: boolean) => void) | undefined;
+  readonly #serving: Serving;
+  /** Whether this side allows less time than the caller has asked for. */
+  readonly #isShortened: boolean;
 
-  constructor(
-    from: NodeId,
-    { method, payload, remainingMs }: CallItem,
-    { clock, callbacks }: TransportSettings,
-    order: StartOrder<ServedCall>,
-    onAborted: () => void,
-  ) {
-    this.#order = order;
-    this.#onAborted = onAborted;
-    this.from = from;
+  constructor({ type, id, method, payload, remainingMs }: CallItem, serving: Serving) {
+    const { clock, limits, keepsMessages } = serving.settings;
+    this.#serving = serving;
+    this.from = serving.link.peer;
+    this.identity = serving.link.identity;
+    this.id = id;
+    this.isStream = type === 'open';
     this.method = method;
-    this.payload = new Uint8Array(payload);
-    this.#guard = callbacks.guard;
-    this.deadline = clock.now() + timerDelayMs(remainingMs);
+    this.payload = ownBytes(payload, keepsMessages);
+    this.inputBytes = payload.length;
+    const allowedMs = this.isStream
+      ? remainingMs
+      : Math.min(remainingMs, limits.deadlineMsMax ?? remainingMs);
+    this.#isShortened = allowedMs < remainingMs;
+    this.deadline =
+      this.isStream && remainingMs === 0 ? Number.POSITIVE_INFINITY : clock.now() + timerDelayMs(allowedMs);
   }
 
   /** Whether all earlier calls of the connection have started. */
@@ -102,17 +134,56 @@ export class ServedCall implements IncomingCall {
   }
 
   /** Aborts the call at its deadline. */
-  startTimer(clock: Clock): void {
-    if (this.aborted || this.stopTimer !== undefined) return;
-    this.stopTimer = clock.after(timerDelayMs(this.deadline - clock.now()), () =>
-      this.abort(indefiniteFailure('TIMED_OUT', 'the deadline of the call has passed')),
-    );
+  startTimer(): void {
+    if (this.aborted || this.stopTimer !== undefined || this.deadline === Number.POSITIVE_INFINITY) return;
+    const { link, settings } = this.#serving;
+    this.stopTimer = settings.clock.after(timerDelayMs(this.deadline - settings.clock.now()), () => {
+      const reason = this.#isShortened
+        ? `${settings.id} allows a call at most ${settings.limits.deadlineMsMax} ms`
+        : 'the deadline of the call has passed';
+      const failure = indefiniteFailure('TIMED_OUT', reason);
+      // Otherwise the caller's own timer has ended the call.
+      if (this.#isShortened) link.push({ type: 'failure', id: this.id, failure }, 'forced');
+      this.abort(failure);
+    });
+  }
+
+  /**
+   * Queues an answer, unless the call is aborted. Returns a promise only if the answer must wait for room.
+   *
+   * @throws CallFailedError (as a rejection) when the answer is too large.
+   */
+  send(answer: AnswerItem<Payload>): Promise<void> | undefined {
+    if (this.aborted) return undefined;
+    const result = this.#serving.link.push(answer, 'bounded');
+    return result === 'queued' ? undefined : this.#sendLater(answer, result);
+  }
+
+  /** Queues an item of a stream. Returns a promise only if the next item must wait for room or credit. */
+  sendItem(payload: Payload): Promise<void> | undefined {
+    this.#credit -= creditOf(payloadBytes(payload));
+    const sending = this.send({ type: 'item', id: this.id, payload });
+    return this.#credit > 0 ? sending : this.#awaitCredit(sending);
+  }
+
+  /** @throws DecodeError when the consumer grants more than was sent. */
+  addCredit(bytes: number): void {
+    this.#credit += bytes;
+    if (this.#credit > streamWindowBytes) throw new DecodeError(`stream ${this.id} received too much credit`);
+    this.#wake?.(true);
+  }
+
+  /** Reports a mistake in the use of a method on this side, and returns the error that tells the caller. */
+  mistake(code: ExchangeErrorCode, message: string): CallFailedError {
+    const error = new CallFailedError({ code, message });
+    this.#serving.settings.callbacks.handlerFailed(this, error);
+    return error;
   }
 
   /** Created on first access, because most handlers never use it. */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
-      this.#controller = createGuardedController(this.#guard);
+      this.#controller = createGuardedController(this.#serving.settings.callbacks.guard);
       if (this.#failure !== undefined) this.#controller.abort(this.#reason(this.#failure));
     }
     return this.#controller.signal;
@@ -127,20 +198,62 @@ export class ServedCall implements IncomingCall {
     this.#failure = failure;
     this.stopTimer?.();
     this.#controller?.abort(this.#reason(failure));
+    this.#wake?.(false);
+    this.stopSource?.();
     this.#order.leave(this);
-    this.#onAborted();
+    this.#serving.onEnded();
   }
 
-  /** Returns whether the handler threw only to refuse the call, or because its signal was aborted. Never throws. */
+  /** Returns whether the handler threw only to tell the caller, or because its signal was aborted. Never throws. */
   isExpected(thrown: unknown): boolean {
     try {
       const { cause } = Object(thrown);
-      if (isCallRefusal(thrown)) return cause === undefined;
+      if (isForCaller(thrown)) return cause === undefined;
       return this.aborted && [thrown, cause].includes(this.signal.reason);
     } catch {
       // Inspecting `thrown` can itself throw, if it is a proxy or has a getter.
       return false;
     }
+  }
+
+  get #order(): StartOrder<ServedCall> {
+    return this.#serving.order;
+  }
+
+  async #sendLater(answer: AnswerItem<Payload>, refusal: PushResult): Promise<void> {
+    const serving = this.#serving;
+    let result = refusal;
+    if (result === 'lane-full') {
+      // The handler may reuse or transfer its buffer during the wait.
+      const payload = copyPayload(('payload' in answer && answer.payload) || nothing);
+      const kept = { ...answer, payload };
+      serving.waitingBytes += payload.length;
+      while (result === 'lane-full' && (await this.#wait(serving.link.room())))
+        result = serving.link.push(kept, 'bounded');
+      serving.waitingBytes -= payload.length;
+    }
+    // An item of a stream must never be skipped, so nothing may follow an answer that was not sent.
+    if (result === 'lane-full') this.abort(indefiniteFailure('PEER_LOST', 'the connection has ended'));
+    if (result === 'too-large')
+      throw this.mistake(
+        'TOO_LARGE',
+        'the answer does not fit into one frame: return less data, or raise frameBytesMax',
+      );
+  }
+
+  async #awaitCredit(sending: Promise<void> | undefined): Promise<void> {
+    await sending;
+    while (this.#credit <= 0 && (await this.#wait()));
+  }
+
+  /** Waits for room, credit or an abort. Returns `false` if nothing more can be sent. */
+  async #wait(room?: Promise<boolean>): Promise<boolean> {
+    if (this.aborted) return false;
+    const mayContinue = await new Promise<boolean>((resolve) => {
+      this.#wake = resolve;
+      void room?.then(resolve);
+    });
+    return mayContinue && !this.aborted;
   }
 
   #reason(failure: Failure): ExchangeError {

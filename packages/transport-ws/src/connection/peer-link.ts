@@ -3,7 +3,6 @@
  * it also schedules the connection attempts.
  */
 import type { Socket } from 'node:net';
-import type { TLSSocket } from 'node:tls';
 import {
   type DisconnectCode,
   type HelloRefusal,
@@ -17,7 +16,6 @@ import { Backoff } from '../backoff.js';
 import { definiteFailure, notStartedFailure } from '../calls/exchange-error.js';
 import type { Failure } from '../calls/exchange-items.js';
 import type { DropReason } from '../events.js';
-import { peerCertificateOf } from '../handshake/peer-certificate.js';
 import type { TransportSettings } from '../options.js';
 import type { PeerStats } from '../transport-stats.js';
 import type { Connection } from './connection.js';
@@ -26,6 +24,8 @@ import type { Connection } from './connection.js';
 export interface PeerLinkOwner {
   /** Opens a connection to the link's peer. */
   dial(link: PeerLink, address: string): Connection;
+  /** Returns when the certificate of a socket's other end expires, if it has one. */
+  expiryMsOf(tcp: Socket): number | undefined;
   /** Decides whether to admit the peer. */
   admit(hello: PeerHello): Promise<HelloRefusal | undefined>;
 }
@@ -210,7 +210,7 @@ export class PeerLink {
     this.connection = connection;
     this.#upSinceMs = this.#settings.clock.now();
     this.lastFailure = undefined;
-    this.#certificateExpiresAtMs = peerExpiryMs(connection.tcp);
+    this.#certificateExpiresAtMs = connection.tcp && this.#owner.expiryMsOf(connection.tcp);
     return true;
   }
 
@@ -284,10 +284,4 @@ export class PeerLink {
     this.#isAdmissionPending = false;
     void this.#requestNextAdmission();
   }
-}
-
-/** Returns when the certificate that a peer presented expires, in milliseconds since 1970; `undefined` without one. */
-function peerExpiryMs(socket: Socket | TLSSocket | undefined): number | undefined {
-  const certificate = socket !== undefined && 'encrypted' in socket ? peerCertificateOf(socket) : undefined;
-  return certificate && Date.parse(certificate.validTo);
 }

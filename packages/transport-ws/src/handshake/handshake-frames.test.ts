@@ -1,10 +1,10 @@
 import { ByteWriter, DecodeError } from '@synod/core';
 import { sealFrame } from '@synod/integrity';
 import { describe, expect, it } from 'vitest';
+import { printable } from '../calls/printable.js';
 import {
   type Hello,
   openHandshakeFrame,
-  printable,
   sealHello,
   sealProof,
   sealRefusal,

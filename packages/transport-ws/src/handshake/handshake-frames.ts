@@ -6,13 +6,14 @@
  * 1 hello    varint least version, varint greatest version, string cluster, string id, string wanted id,
  *            string incarnation, bytes nonce (empty without a token), string epoch, string address (both may be
  *            empty), then anything a later version adds
- * 2 welcome  varint heartbeat milliseconds, varint frame size limit (both optional), then anything a later version adds
+ * 2 welcome  varint heartbeat milliseconds, varint frame size limit, varint limit on open calls, varint limit on
+ *            their bytes, then anything a later version adds
  * 3 refuse   string code, string reason, then anything a later version adds
  * 4 batch    items up to the end, each: u8 0, varint length, payload
  * 5 proof    bytes proof, only between nodes that have a token
  * ```
  *
- * Kinds 1 to 3 keep this format in every version, so that two nodes can detect when they have no version in common.
+ * Kinds 1 and 3 keep this format in every version, so that two nodes can detect when they have no version in common.
  * Including the frame header and checksums, these frames are at most {@link handshakeFrameBytesMax} bytes long, because
  * their sender is not authenticated yet. `batch.ts` defines further kinds, for calls and flow control.
  */
@@ -29,6 +30,7 @@ import {
 } from '@synod/core';
 import { helloRefusalCodes } from '@synod/core/toolkit';
 import { beginFrame, endFrame, openFrame } from '@synod/integrity';
+import type { PeerCallLimits } from '../calls/exchange-link.js';
 import { printable } from '../calls/printable.js';
 
 /** First payload byte of each kind of frame. */
@@ -58,7 +60,7 @@ export interface VersionRange {
 }
 
 /** Protocol versions that this code supports. */
-export const supportedVersions: VersionRange = { least: 1, greatest: 1 };
+export const supportedVersions: VersionRange = { least: 2, greatest: 2 };
 
 /** The first frame of each side: who it is and what it supports. */
 export interface Hello extends HelloDetails {
@@ -77,7 +79,7 @@ export interface Hello extends HelloDetails {
 }
 
 /** Settings that may differ between two nodes, for example during a rolling change of the configuration. */
-export interface LinkSettings {
+export interface LinkSettings extends PeerCallLimits {
   /** Milliseconds between heartbeats. */
   readonly heartbeatMs: number;
   /** Maximum size of a frame that the node accepts, in bytes. */
@@ -87,7 +89,7 @@ export interface LinkSettings {
 /** A decoded handshake frame. */
 export type HandshakeFrame =
   | { readonly type: 'hello'; readonly hello: Hello }
-  | { readonly type: 'welcome'; readonly settings?: LinkSettings }
+  | { readonly type: 'welcome'; readonly settings: LinkSettings }
   | { readonly type: 'proof'; readonly proof: Uint8Array }
   | { readonly type: 'refuse'; readonly refusal: HelloRefusal };
 
@@ -119,12 +121,13 @@ export function sealProof(proof: Uint8Array): Uint8Array {
 }
 
 /** Encodes a welcome. */
-export function sealWelcome(settings?: LinkSettings): Uint8Array {
+export function sealWelcome(settings: LinkSettings): Uint8Array {
   return seal((writer) => {
     writer.u8(frameKind.welcome);
-    if (settings === undefined) return;
     writer.varint(settings.heartbeatMs);
     writer.varint(settings.frameBytesMax);
+    writer.varint(settings.callsOpenMax);
+    writer.varint(settings.callBytesMax);
   });
 }
 
@@ -154,8 +157,15 @@ export function openHandshakeFrame(bytes: Uint8Array): HandshakeFrame {
     case frameKind.hello:
       return { type: 'hello', hello: readHello(reader) };
     case frameKind.welcome:
-      if (reader.remaining === 0) return { type: 'welcome' };
-      return { type: 'welcome', settings: { heartbeatMs: reader.varint(), frameBytesMax: reader.varint() } };
+      return {
+        type: 'welcome',
+        settings: {
+          heartbeatMs: reader.varint(),
+          frameBytesMax: reader.varint(),
+          callsOpenMax: reader.varint(),
+          callBytesMax: reader.varint(),
+        },
+      };
     case frameKind.proof:
       return { type: 'proof', proof: readExactly(reader, proofBytes, 'proof') };
     case frameKind.refuse:

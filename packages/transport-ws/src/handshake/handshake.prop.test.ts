@@ -1,6 +1,7 @@
 import type { HelloRefusal } from '@synod/core';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { linkSettings } from '../../test/raw-peer.js';
 import { Handshake, type HandshakeStep, type HandshakeTerms } from './handshake.js';
 import { sealHello, sealProof, sealRefusal, sealWelcome } from './handshake-frames.js';
 import { parseTokens, TokenProof } from './token-proof.js';
@@ -107,7 +108,7 @@ it('a peer cannot take back its refusal', () => {
   b.receive(hello);
   b.decide(undefined);
   b.receive(sealRefusal({ code: 'INCARNATION_LOST', reason: 'wiped' }));
-  expect(b.receive(sealWelcome()).type).toBe('wait');
+  expect(b.receive(sealWelcome(linkSettings)).type).toBe('wait');
 });
 
 describe('two handshakes with tokens', () => {
@@ -202,7 +203,7 @@ describe('two handshakes with tokens', () => {
     const [hello = expect.unreachable()] = a.open();
     const [answer = expect.unreachable()] = b.receive(hello).send;
     const [proof = expect.unreachable()] = a.receive(answer).send;
-    const steps = [proof, sealWelcome(), proof].map((frame) => b.receive(frame).type);
+    const steps = [proof, sealWelcome(linkSettings), proof].map((frame) => b.receive(frame).type);
     expect(steps).toEqual(['admit', 'wait', 'refused']);
     expect(b.decide(undefined)).toEqual({ type: 'wait', send: [] });
   });
@@ -225,7 +226,7 @@ describe('two versions', () => {
   it('agree on the newest version that both support', () => {
     const b = new Handshake(listener);
     const old = {
-      versions: { least: 1, greatest: 1 },
+      versions: { least: 2, greatest: 2 },
       cluster: 'c',
       id: 'a',
       wantedId: 'b',
@@ -234,11 +235,11 @@ describe('two versions', () => {
     };
     expect(b.receive(sealHello(old)).type).toBe('admit');
     b.decide(undefined);
-    expect(b.receive(sealWelcome())).toMatchObject({ type: 'up', version: 1 });
+    expect(b.receive(sealWelcome(linkSettings))).toMatchObject({ type: 'up', version: 1 });
     const young = new Handshake(listener);
     young.receive(sealHello({ ...old, versions: { least: 1, greatest: 9 } }));
     young.decide(undefined);
-    expect(young.receive(sealWelcome())).toMatchObject({ type: 'up', version: 1 });
+    expect(young.receive(sealWelcome(linkSettings))).toMatchObject({ type: 'up', version: 1 });
   });
 
   it('cannot be downgraded: with a token, a peer without a nonce is refused', () => {
@@ -247,7 +248,7 @@ describe('two versions', () => {
       authentication: new TokenProof(parseTokens('a token of enough bytes')),
     });
     const old = {
-      versions: { least: 1, greatest: 1 },
+      versions: { least: 2, greatest: 2 },
       cluster: 'c',
       id: 'a',
       wantedId: 'b',
@@ -263,10 +264,10 @@ describe('a handshake with arbitrary bytes', () => {
     const frame = fc.oneof(
       fc.uint8Array({ maxLength: 1200 }),
       fc.constantFrom(
-        sealWelcome(),
+        sealWelcome(linkSettings),
         sealRefusal({ code: 'WRONG_NODE', reason: 'x' }),
         sealHello({
-          versions: { least: 1, greatest: 1 },
+          versions: { least: 2, greatest: 2 },
           cluster: 'c',
           id: 'a',
           wantedId: 'b',
@@ -274,7 +275,7 @@ describe('a handshake with arbitrary bytes', () => {
           nonce,
         }),
         sealHello({
-          versions: { least: 1, greatest: 1 },
+          versions: { least: 2, greatest: 2 },
           cluster: 'd',
           id: 'a',
           wantedId: 'b',
@@ -302,7 +303,7 @@ describe('a handshake with arbitrary bytes', () => {
 
   it('refuses a hello with any flipped bit', () => {
     const hello = sealHello({
-      versions: { least: 1, greatest: 1 },
+      versions: { least: 2, greatest: 2 },
       cluster: 'c',
       id: 'a',
       wantedId: 'b',

@@ -1,0 +1,105 @@
+/** The types of typed calls. They are inferred from the methods, and refuse calls that can never work. */
+import type { NodeId } from '@synod/core';
+import type { CallOptions } from './call-arguments.js';
+import type { IncomingCall } from './call-handler.js';
+
+/**
+ * The handler of a typed call. It gets the caller's input, and the call with its `from`, `deadline` and `signal`. It
+ * may be async, and need not return a value. An async generator answers with a stream. If it throws an error with a
+ * valid `code` (see `CallHandler`), the caller's error has the same code. That error's `effect` is `unknown` (the call
+ * may have changed something), or `none` if the handler threw a `CallRefusedError`.
+ */
+export type Method<Input = never, Result = unknown, Call = IncomingCall> = (
+  input: Input,
+  call: Call,
+) => Result;
+
+/** A method of the other side, whatever it takes and returns. */
+export type RemoteMethod = Method<never, unknown, never>;
+
+/** What a method returns, or its promise delivers. */
+export type ResultOf<Handler> = Handler extends Method<never, infer Result, never> ? Awaited<Result> : never;
+
+/** The items of a method that answers with a stream. */
+export type ItemOf<Handler> = ResultOf<Handler> extends AsyncIterable<infer Item> ? Item : unknown;
+
+/** A type in which functions and symbols, which cannot be sent, are replaced by `never`. Six levels are checked. */
+export type Sendable<Value, Levels extends unknown[] = []> = Levels['length'] extends 6
+  ? Value
+  : Value extends string | number | bigint | boolean | Date | ArrayBuffer | ArrayBufferView
+    ? Value
+    : Value extends symbol | ((...input: never) => unknown)
+      ? never
+      : Value extends ReadonlyMap<infer Key, infer Member>
+        ? Value & ReadonlyMap<Sendable<Key, [...Levels, 0]>, Sendable<Member, [...Levels, 0]>>
+        : Value extends ReadonlySet<infer Member>
+          ? Value & ReadonlySet<Sendable<Member, [...Levels, 0]>>
+          : Value extends object
+            ? { [Key in keyof Value]: Sendable<Value[Key], [...Levels, 0]> }
+            : Value;
+
+/**
+ * The input and options of a method. The input may be omitted if the handler needs none, or gives it no type, as in
+ * `(_, { from }) => from`.
+ */
+export type InputArguments<Handler extends RemoteMethod> = [Parameters<Handler>[0]] extends [never]
+  ? [input?: undefined, options?: CallOptions]
+  : undefined extends Parameters<Handler>[0]
+    ? [input?: Sendable<Parameters<Handler>[0]>, options?: CallOptions]
+    : [input: Sendable<Parameters<Handler>[0]>, options?: CallOptions];
+
+/** The arguments of a typed call after the method's name. A method that cannot be called asks for the reason instead. */
+export type CallArguments<Handler extends RemoteMethod> = 0 extends 1 & ResultOf<Handler>
+  ? InputArguments<Handler>
+  : [ResultOf<Handler>] extends [never]
+    ? InputArguments<Handler>
+    : [ResultOf<Handler>] extends [AsyncIterable<unknown>]
+      ? [error: never, reason: 'this method answers with a stream: use call.stream']
+      : [ResultOf<Handler>] extends [Generator | symbol | ((...input: never) => unknown)]
+        ? [error: never, reason: 'the result of this method cannot be sent']
+        : InputArguments<Handler>;
+
+/** The arguments of a stream after the method's name. A method that has no stream asks for the reason instead. */
+export type StreamArguments<Handler extends RemoteMethod> = [ResultOf<Handler>] extends [
+  AsyncIterable<unknown>,
+]
+  ? InputArguments<Handler>
+  : [error: never, reason: 'this method is no async generator: use call'];
+
+/** Calls the methods of a peer, or of a client of this server. */
+export interface TypedCall<Methods extends Record<keyof Methods, RemoteMethod>> {
+  /**
+   * Calls a method, and returns its result. While the connection or the peer has no room, the call waits, in order and
+   * within its timeout. It rejects with an `ExchangeError`, which has the code `INVALID_ARGUMENT` and the effect `none`
+   * if the input cannot be sent, or the method's schema refuses it.
+   */
+  <Name extends keyof Methods & string>(
+    peer: NodeId,
+    method: Name,
+    ...rest: CallArguments<Methods[Name]>
+  ): Promise<ResultOf<Methods[Name]>>;
+  /**
+   * Returns the items of a method that is an async generator. The method starts when the loop does. A slow loop stops
+   * the generator, and leaving the loop ends it. The loop ends normally only if the generator has; otherwise it throws
+   * an `ExchangeError`, after the items that have arrived. There is no default timeout.
+   */
+  stream<Name extends keyof Methods & string>(
+    peer: NodeId,
+    method: Name,
+    ...rest: StreamArguments<Methods[Name]>
+  ): AsyncIterableIterator<ItemOf<Methods[Name]>>;
+}
+
+/** Calls the methods of a client's server. Like {@link TypedCall}, but without a peer. */
+export interface TypedClientCall<Methods extends Record<keyof Methods, RemoteMethod>> {
+  /** Calls a method, and returns its result. Without a connection, the call waits for one, within its timeout. */
+  <Name extends keyof Methods & string>(
+    method: Name,
+    ...rest: CallArguments<Methods[Name]>
+  ): Promise<ResultOf<Methods[Name]>>;
+  /** Returns the items of a method that is an async generator. See {@link TypedCall.stream}. */
+  stream<Name extends keyof Methods & string>(
+    method: Name,
+    ...rest: StreamArguments<Methods[Name]>
+  ): AsyncIterableIterator<ItemOf<Methods[Name]>>;
+}

@@ -1,0 +1,113 @@
+/**
+ * The calling side of a stream. The producer may be ahead of the consumer by the stream's window. The consumer grants
+ * new credit as its loop takes items, so a slow loop stops the producer.
+ */
+import { DecodeError } from '@synod/core';
+import type { ExchangeError } from './exchange-error.js';
+import { creditOf, streamWindowBytes } from './exchange-items.js';
+import type { AnswerSink } from './outgoing-calls.js';
+
+/** A stream that has been opened. */
+export interface OpenStream {
+  /** Decodes an item. Throws the error with which the stream fails if the item is invalid. */
+  decode(payload: Uint8Array): unknown;
+  /** Throws the error with which the stream fails if the caller's signal is aborted. */
+  throwIfAborted(): void;
+  /** Lets the producer send more bytes. */
+  grant(bytes: number): void;
+  /** Stops the producer. */
+  cancel(): void;
+}
+
+type Step = IteratorResult<unknown, undefined>;
+
+/** The items of a stream. Like a generator, it starts at the first `next`, and can be read once. */
+export class StreamConsumer implements AsyncIterableIterator<unknown, undefined>, AnswerSink {
+  heldBytes = 0;
+  readonly #open: (sink: AnswerSink) => OpenStream;
+  #stream: OpenStream | undefined;
+  /** The items that have arrived, and the credit that each has used. */
+  readonly #items: { readonly value: unknown; readonly bytes: number }[] = [];
+  /** The calls of `next` that wait for an item. */
+  readonly #readers: ((step: Step | Promise<Step>) => void)[] = [];
+  /** Credit of the items that were read since the last grant. */
+  #readBytes = 0;
+  /** Set once no more items will arrive. */
+  #ending: { readonly error: unknown } | 'complete' | undefined;
+
+  /** @param open - Sends the request. What it throws makes the stream fail. */
+  constructor(open: (sink: AnswerSink) => OpenStream) {
+    this.#open = open;
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  next(): Promise<Step> {
+    try {
+      if (this.#ending === undefined) this.#stream ??= this.#open(this);
+      // After an abort, the loop gets none of the items that have arrived.
+      if (this.#items.length > 0) this.#stream?.throwIfAborted();
+    } catch (error) {
+      this.#items.length = 0;
+      this.#ending = { error };
+    }
+    const item = this.#items.shift();
+    if (item !== undefined) return Promise.resolve(this.#read(item.value, item.bytes));
+    if (this.#ending === undefined) return new Promise((resolve) => this.#readers.push(resolve));
+    // A failed stream keeps failing, so that a second loop does not take it for complete.
+    if (this.#ending !== 'complete') return Promise.reject(this.#ending.error);
+    return Promise.resolve({ done: true, value: undefined });
+  }
+
+  async return(): Promise<Step> {
+    this.#items.length = 0;
+    if (this.#ending === undefined) {
+      this.#end('complete');
+      this.#stream?.cancel();
+    }
+    return { done: true, value: undefined };
+  }
+
+  receiveItem(payload: Uint8Array): void {
+    if (this.heldBytes + this.#readBytes >= streamWindowBytes)
+      throw new DecodeError('received an item of a stream without credit');
+    const bytes = creditOf(payload.length);
+    let value: unknown;
+    try {
+      value = this.#stream?.decode(payload);
+    } catch (error) {
+      this.#end({ error });
+      this.#stream?.cancel();
+      return;
+    }
+    this.heldBytes += bytes;
+    const reader = this.#readers.shift();
+    if (reader === undefined) this.#items.push({ value, bytes });
+    else reader(this.#read(value, bytes));
+  }
+
+  resolve(): void {
+    this.#end('complete');
+  }
+
+  reject(error: ExchangeError): void {
+    this.#end({ error });
+  }
+
+  #read(value: unknown, bytes: number): Step {
+    this.heldBytes -= bytes;
+    this.#readBytes += bytes;
+    if (this.#readBytes >= streamWindowBytes / 2 && this.#ending === undefined) {
+      this.#stream?.grant(this.#readBytes);
+      this.#readBytes = 0;
+    }
+    return { done: false, value };
+  }
+
+  #end(ending: { readonly error: unknown } | 'complete'): void {
+    this.#ending ??= ending;
+    for (const reader of this.#readers.splice(0)) reader(this.next());
+  }
+}

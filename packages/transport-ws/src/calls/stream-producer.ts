@@ -1,0 +1,42 @@
+/** The serving side of a stream: advances the handler's iterator while the consumer's credit lasts. */
+import type { Payload } from './payload.js';
+import type { ServedCall } from './served-call.js';
+
+/**
+ * Sends the items of a source, and then `end`. If the call is aborted or an item cannot be sent, it ends the source
+ * instead, and sends no `end`.
+ *
+ * @returns A promise that settles when the source has ended.
+ */
+export function produce(
+  call: ServedCall,
+  source: AsyncIterable<unknown>,
+  encode: (item: unknown) => Payload,
+): Promise<void> {
+  const iterator = source[Symbol.asyncIterator]();
+  let closing: Promise<void> | undefined;
+  const close = (): Promise<void> => {
+    closing ??= (async () => void (await iterator.return?.()))();
+    return closing;
+  };
+  const sendAll = async (): Promise<void> => {
+    while (!call.aborted) {
+      const step = await iterator.next();
+      if (call.aborted) break;
+      if (step.done) return await call.send({ type: 'end', id: call.id });
+      try {
+        const sending = call.sendItem(encode(step.value));
+        if (sending !== undefined) await sending;
+      } catch (error) {
+        await close();
+        throw error;
+      }
+    }
+    await close();
+  };
+  return new Promise((resolve, reject) => {
+    // Do not wait for the next item: a source such as `events.on` may never have one, but ends when it is told to.
+    call.stopSource = () => void close().then(resolve, reject);
+    sendAll().then(resolve, reject);
+  });
+}

@@ -1,0 +1,148 @@
+/** The serving side of typed calls: decodes and validates an input, runs the method, and sends its result or items. */
+import { CallRefusedError, InvalidArgumentError, SynodError, type SynodErrorInit } from '@synod/core';
+import {
+  describeIssues,
+  describeThrown,
+  describeValue,
+  parseFunction,
+  type Schema,
+  type SchemaResult,
+} from '@synod/core/toolkit';
+import type { IncomingCall } from './call-handler.js';
+import type { Method, RemoteMethod } from './call-types.js';
+import { decodeValue, encodeValue } from './call-values.js';
+import { indefiniteFailure } from './exchange-error.js';
+import type { Failure } from './exchange-items.js';
+import type { ExchangeSettings, TypedHandler } from './exchange-link.js';
+import type { Payload } from './payload.js';
+import { type ServedCall, startAfter } from './served-call.js';
+import { produce } from './stream-producer.js';
+
+/** The arguments of {@link withSchema}. */
+interface Validated {
+  readonly schema: Schema<unknown, unknown>;
+  readonly handler: RemoteMethod;
+}
+
+/**
+ * The parts of each method that {@link withSchema} has returned. The method itself throws a plain `SynodError` for
+ * invalid input: another handler may make changes and then call it, so the error must not tell the peer that nothing
+ * has changed. `typedCalls` uses the parts instead, and throws a `CallRefusedError`.
+ */
+const partsOf = new WeakMap<object, Validated>();
+
+/**
+ * Returns a method that validates its input first. If the schema refuses the input, the handler does not run, and the
+ * caller gets the code `INVALID_ARGUMENT` with the issues. The error's `effect` is `none`. If another handler calls the
+ * returned method directly, the effect is `unknown`, because that handler may already have changed something.
+ * While an asynchronous schema works, the handlers of the same peer's later calls wait.
+ *
+ * @param schema - Any Standard Schema. Callers pass its input type, and the handler gets its output type.
+ * @throws InvalidArgumentError when the schema does not implement Standard Schema, or the handler is not a function.
+ *
+ * @example
+ * ```ts
+ * import { z } from 'zod';
+ *
+ * const methods = { greet: withSchema(z.object({ name: z.string() }), ({ name }) => `Hello, ${name}`) };
+ * ```
+ */
+export function withSchema<Input, Output, Result, Call extends IncomingCall = IncomingCall>(
+  schema: Schema<Output, Input>,
+  handler: Method<Output, Result, Call>,
+): Method<Input, Promise<Awaited<Result>>, Call> {
+  if (typeof schema?.['~standard']?.validate !== 'function')
+    throw new InvalidArgumentError(`the schema is ${describeValue(schema)}: it must be a Standard Schema`);
+  parseFunction(handler, 'handler');
+  const method = async (input: Input, call: Call): Promise<Awaited<Result>> =>
+    await startAfter(validate(schema, input, call, SynodError, false), ({ value }) => handler(value, call));
+  partsOf.set(method, { schema, handler });
+  return method;
+}
+
+/** Returns the handler of a method. A result is encoded and queued as soon as it exists, before it can be changed. */
+export function handlerOf(
+  name: string,
+  method: Method,
+  methods: unknown,
+  settings: ExchangeSettings,
+): TypedHandler {
+  const { schema, handler = method } = partsOf.get(method) ?? {};
+  const encode = (result: unknown): Payload => {
+    try {
+      return encodeValue(result);
+    } catch (cause) {
+      const message = `the result of ${name} is not valid: ${describeThrown(cause)}`;
+      throw new SynodError({ cause, ...indefiniteFailure('HANDLER_FAILED', message) });
+    }
+  };
+  const answer = (call: ServedCall, result: unknown): Promise<void> | undefined => {
+    if (!isAsyncIterable(result)) {
+      if (!call.isStream) return call.send({ type: 'reply', id: call.id, payload: encode(result) });
+      throw call.mistake('HANDLER_FAILED', `${name} is no async generator: use call instead of call.stream`);
+    }
+    if (call.isStream) return produce(call, result, encode);
+    settings.callbacks.guard.run(name, () => result[Symbol.asyncIterator]().return?.());
+    throw call.mistake('HANDLER_FAILED', `${name} answers with a stream: use call.stream`);
+  };
+  return {
+    serve(call) {
+      const value = decodeInput(call, settings);
+      const input = schema
+        ? validate(schema, value, call, CallRefusedError, settings.hidesErrors)
+        : { value };
+      return startAfter(input, (valid) => {
+        const result = handler.call(methods, valid.value as never, call as never);
+        if (!isThenable(result)) return answer(call, result);
+        return Promise.resolve(result).then((later) => answer(call, later));
+      }) as Promise<void> | undefined;
+    },
+  };
+}
+
+/** Validates an input; synchronously, if the schema does. */
+function validate<Output>(
+  schema: Schema<Output, unknown>,
+  input: unknown,
+  call: IncomingCall,
+  InputError: new (init: SynodErrorInit) => SynodError,
+  hidesErrors: boolean | undefined,
+): { readonly value: Output } | Promise<{ readonly value: Output }> {
+  const fail = (cause: unknown): never => {
+    const reason = hidesErrors ? 'the schema has failed' : describeThrown(cause);
+    throw new InputError({ cause, ...invalidInput(call.method, reason) });
+  };
+  const accept = (outcome: SchemaResult<Output>) => {
+    if (outcome.issues === undefined) return outcome;
+    throw new InputError(invalidInput(call.method, describeIssues(outcome)));
+  };
+  let result: SchemaResult<Output> | Promise<SchemaResult<Output>>;
+  try {
+    result = schema['~standard'].validate(input);
+  } catch (cause) {
+    return fail(cause);
+  }
+  return isThenable(result) ? Promise.resolve(result).then(accept, fail) : accept(result);
+}
+
+function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function';
+}
+
+function isAsyncIterable(value: unknown): value is AsyncIterable<unknown> {
+  return typeof value === 'object' && value !== null && Symbol.asyncIterator in value;
+}
+
+function decodeInput({ method, payload }: IncomingCall, settings: ExchangeSettings): unknown {
+  try {
+    return decodeValue(payload, settings);
+  } catch (error) {
+    throw new CallRefusedError(invalidInput(method, describeThrown(error)));
+  }
+}
+
+/** Returns the failure of a call whose input cannot be sent, or is refused. */
+export function invalidInput(method: string, reason: string): Failure {
+  const message = `the input of ${method} is not valid: ${reason}`;
+  return { code: 'INVALID_ARGUMENT', message, effect: 'none', retryable: false };
+}
