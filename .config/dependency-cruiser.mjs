@@ -191,11 +191,9 @@ export default {
       severity: 'error',
       comment: 'Packages that published code imports are dependencies or peerDependencies.',
       from: { path: '^packages/[^/]+/src/', pathNot: tests },
-      // The build of transport-ws includes devalue.
       to: {
         dependencyTypes: ['npm-dev'],
         dependencyTypesNot: ['type-only', 'npm-peer'],
-        pathNot: '/devalue/',
       },
     },
   ],

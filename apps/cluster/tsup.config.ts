@@ -19,8 +19,6 @@ const lazyDependencies: Plugin = {
     onResolve({ filter: /^[^./]/ }, ({ path, kind }) => {
       if (kind === 'entry-point' || isAbsolute(path) || /^(node:|@synod\/|synod$)/.test(path))
         return undefined;
-      // Part of the transport's typed calls, which the program does not use.
-      if (path === 'devalue') return { path, external: true, sideEffects: false };
       const name = path.split('/', path.startsWith('@') ? 2 : 1).join('/');
       if (!(name in dependencies || name in peerDependencies))
         throw new Error(`the program needs ${path}: add it to the dependencies of @synod/cluster`);

@@ -19,7 +19,7 @@ describe('nodes with a shared token', () => {
     await Promise.all([untilUp(a, 'b'), untilUp(b, 'a')]);
     a.transport.send('b', bytesOf('proved'));
     await b.recorder.until(() => b.recorder.payloads.length === 1);
-    expect(a.recorder.events('up')).toMatchObject([{ peer: 'b', version: 1 }]);
+    expect(a.recorder.events('up')).toMatchObject([{ peer: 'b', version: 2 }]);
   });
 
   it('never send the token or data that reveals it', async () => {

@@ -1,6 +1,7 @@
 /** What calls need from the mesh, the server or the client that carries them. This folder imports none of those. */
 import type { Clock, NodeId } from '@synod/core';
 import type { CallbackGuard } from '@synod/core/toolkit';
+import type { CallOptions } from './call-arguments.js';
 import type { CallHandler, IncomingCall } from './call-handler.js';
 import type { Exchange } from './exchange.js';
 import type { ExchangeItem } from './exchange-items.js';
@@ -93,10 +94,12 @@ export interface CallPort<Role = 'mesh' | 'server' | 'client'> {
   exchangeWith(peer: NodeId, method: string): Exchange;
 }
 
-/** A transport of the mesh, as `typedCalls` accepts it. */
+/** A transport of the mesh, as `typedCalls` accepts it. Streams and waiting for room need the transport itself. */
 export interface CallMesh {
-  /** For `typedCalls` only. */
-  readonly '~calls': { readonly role: 'mesh' };
+  /** Calls a method of a peer with bytes. */
+  call(peer: NodeId, method: string, payload?: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
+  /** Registers a handler for bytes. */
+  handle(method: string, handler: CallHandler): unknown;
 }
 
 /** A server, as `typedCalls` accepts it. */

@@ -8,13 +8,13 @@ import {
   type Schema,
   type SchemaResult,
 } from '@synod/core/toolkit';
-import type { IncomingCall } from './call-handler.js';
+import type { CallHandler, IncomingCall } from './call-handler.js';
 import type { Method, RemoteMethod } from './call-types.js';
-import { decodeValue, encodeValue } from './call-values.js';
+import { decodeValue, encodeValue, type ValueSettings } from './call-values.js';
 import { indefiniteFailure } from './exchange-error.js';
 import type { Failure } from './exchange-items.js';
 import type { ExchangeSettings, TypedHandler } from './exchange-link.js';
-import type { Payload } from './payload.js';
+import { copyPayload, type Payload } from './payload.js';
 import { type ServedCall, startAfter } from './served-call.js';
 import { produce } from './stream-producer.js';
 
@@ -67,15 +67,7 @@ export function handlerOf(
   methods: unknown,
   settings: ExchangeSettings,
 ): TypedHandler {
-  const { schema, handler = method } = partsOf.get(method) ?? {};
-  const encode = (result: unknown): Payload => {
-    try {
-      return encodeValue(result);
-    } catch (cause) {
-      const message = `the result of ${name} is not valid: ${describeThrown(cause)}`;
-      throw new SynodError({ cause, ...indefiniteFailure('HANDLER_FAILED', message) });
-    }
-  };
+  const encode = (result: unknown): Payload => encodeResult(name, result);
   const answer = (call: ServedCall, result: unknown): Promise<void> | undefined => {
     if (!isAsyncIterable(result)) {
       if (!call.isStream) return call.send({ type: 'reply', id: call.id, payload: encode(result) });
@@ -85,19 +77,41 @@ export function handlerOf(
     settings.callbacks.guard.run(name, () => result[Symbol.asyncIterator]().return?.());
     throw call.mistake('HANDLER_FAILED', `${name} answers with a stream: use call.stream`);
   };
-  return {
-    serve(call) {
-      const value = decodeInput(call, settings);
-      const input = schema
-        ? validate(schema, value, call, CallRefusedError, settings.hidesErrors)
-        : { value };
-      return startAfter(input, (valid) => {
-        const result = handler.call(methods, valid.value as never, call as never);
-        if (!isThenable(result)) return answer(call, result);
-        return Promise.resolve(result).then((later) => answer(call, later));
-      }) as Promise<void> | undefined;
-    },
+  return { serve: runnerOf(method, methods, settings, answer) as TypedHandler['serve'] };
+}
+
+/** Returns a method as a handler for bytes. */
+export function bytesHandlerOf(name: string, method: Method, methods: unknown): CallHandler {
+  const answer = (_: IncomingCall, result: unknown) => copyPayload(encodeResult(name, result));
+  return runnerOf(method, methods, { limits: {} }, answer) as CallHandler;
+}
+
+/** Returns a function that runs a method in its turn, and returns what `answer` makes of the result, or a promise. */
+function runnerOf<Call extends IncomingCall>(
+  method: Method,
+  methods: unknown,
+  settings: ValueSettings & Pick<ExchangeSettings, 'hidesErrors'>,
+  answer: (call: Call, result: unknown) => unknown,
+): (call: Call) => unknown {
+  const { schema, handler = method } = partsOf.get(method) ?? {};
+  return (call) => {
+    const value = decodeInput(call, settings);
+    const input = schema ? validate(schema, value, call, CallRefusedError, settings.hidesErrors) : { value };
+    return startAfter(input, (valid) => {
+      const result = handler.call(methods, valid.value as never, call as never);
+      if (!isThenable(result)) return answer(call, result);
+      return Promise.resolve(result).then((later) => answer(call, later));
+    });
   };
+}
+
+function encodeResult(method: string, result: unknown): Payload {
+  try {
+    return encodeValue(result);
+  } catch (cause) {
+    const message = `the result of ${method} is not valid: ${describeThrown(cause)}`;
+    throw new SynodError({ cause, ...indefiniteFailure('HANDLER_FAILED', message) });
+  }
 }
 
 /** Validates an input; synchronously, if the schema does. */
@@ -133,7 +147,7 @@ function isAsyncIterable(value: unknown): value is AsyncIterable<unknown> {
   return typeof value === 'object' && value !== null && Symbol.asyncIterator in value;
 }
 
-function decodeInput({ method, payload }: IncomingCall, settings: ExchangeSettings): unknown {
+function decodeInput({ method, payload }: IncomingCall, settings: ValueSettings): unknown {
   try {
     return decodeValue(payload, settings);
   } catch (error) {

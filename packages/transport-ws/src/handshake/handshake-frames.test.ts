@@ -20,10 +20,12 @@ const hello: Hello = {
   nonce: Uint8Array.from({ length: 32 }, (_, position) => position),
 };
 
+const settings = { heartbeatMs: 1, frameBytesMax: 2, callsOpenMax: 3, callBytesMax: 4 };
+
 describe('handshake frames', () => {
   it('are decoded to their original values', () => {
     expect(openHandshakeFrame(sealHello(hello))).toEqual({ type: 'hello', hello });
-    expect(openHandshakeFrame(sealWelcome())).toEqual({ type: 'welcome' });
+    expect(openHandshakeFrame(sealWelcome(settings))).toEqual({ type: 'welcome', settings });
     const refusal = { code: 'WRONG_NODE', reason: 'another node' } as const;
     expect(openHandshakeFrame(sealRefusal(refusal))).toEqual({ type: 'refuse', refusal });
   });
@@ -43,7 +45,7 @@ describe('handshake frames', () => {
       Buffer.from([0, 0]),
     ]);
     expect(Buffer.from(sealHello(hello)).subarray(16).toString('hex')).toBe(expected.toString('hex'));
-    expect(Buffer.from(sealWelcome()).subarray(16).toString('hex')).toBe('02');
+    expect(Buffer.from(sealWelcome(settings)).subarray(16).toString('hex')).toBe('0201020304');
   });
 
   it('contain only nonces and proofs of the required length', () => {

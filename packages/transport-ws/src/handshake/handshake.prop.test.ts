@@ -13,6 +13,7 @@ const listener: HandshakeTerms = {
   cluster: 'c',
   id: 'b',
   incarnation,
+  settings: linkSettings,
   isKnown: (id) => id === 'a',
 };
 const dialer: HandshakeTerms = {
@@ -235,11 +236,27 @@ describe('two versions', () => {
     };
     expect(b.receive(sealHello(old)).type).toBe('admit');
     b.decide(undefined);
-    expect(b.receive(sealWelcome(linkSettings))).toMatchObject({ type: 'up', version: 1 });
+    expect(b.receive(sealWelcome(linkSettings))).toMatchObject({ type: 'up', version: 2 });
     const young = new Handshake(listener);
     young.receive(sealHello({ ...old, versions: { least: 1, greatest: 9 } }));
     young.decide(undefined);
-    expect(young.receive(sealWelcome(linkSettings))).toMatchObject({ type: 'up', version: 1 });
+    expect(young.receive(sealWelcome(linkSettings))).toMatchObject({ type: 'up', version: 2 });
+  });
+
+  it('do not connect if one is version 1, and say what to do', () => {
+    const hello = {
+      versions: { least: 1, greatest: 1 },
+      cluster: 'c',
+      id: 'a',
+      wantedId: 'b',
+      incarnation,
+      nonce,
+    };
+    const reason = 'b supports transport versions 2 to 2, a supports 1 to 1: upgrade the older one';
+    expect(new Handshake(listener).receive(sealHello(hello))).toMatchObject({
+      type: 'refused',
+      refusal: { code: 'VERSION_MISMATCH', reason },
+    });
   });
 
   it('cannot be downgraded: with a token, a peer without a nonce is refused', () => {
