@@ -10,6 +10,7 @@ import { measureEngines } from './engine.js';
 import { measureBesideEtcd, measureLargeStore } from './etcd.js';
 import { measureFailover } from './failover.js';
 import type { BenchOptions } from './harness.js';
+import { measureIdleClients } from './idle-clients.js';
 import { balancer } from './packages/balancer.js';
 import { type Comparison, compare } from './packages/comparison.js';
 import { core } from './packages/core.js';
@@ -64,6 +65,10 @@ const parts: Readonly<Record<string, Part>> = {
   raft: withPeers('raft', raft),
   paxos: withPeers('paxos', paxos),
   calls: withPeers('transport-ws', calls),
+  clients: {
+    title: 'Idle clients of a server of @synod/transport-ws',
+    measure: async () => [await measureIdleClients()],
+  },
   integrity: withPeers('integrity', integrity),
   balancer: withPeers('balancer', balancer),
   'etcd-client': {

@@ -17,7 +17,7 @@ export interface Comparison {
   /** The peers, as `name@version`. They are installed into a temporary directory, without running their scripts. */
   readonly peers: readonly string[];
   /** The imports whose bundle size is measured. Each is a module and a comma-separated list of its exports. */
-  readonly imports: readonly (readonly [module: string, names: string])[];
+  readonly imports: readonly (readonly [module: string, names: string, platform?: 'browser'])[];
   /**
    * Prepares the jobs.
    *
@@ -38,8 +38,8 @@ const rounds = 7;
 export async function compare(comparison: Comparison, options: BenchOptions): Promise<Row[][]> {
   const cwd = await installPeers(comparison.peers, options);
   const sizes: Row[] = [];
-  for (const [module, imports] of comparison.imports) {
-    const text = await bundle(module, imports, module.startsWith('@synod/') ? undefined : cwd);
+  for (const [module, imports, platform = 'node'] of comparison.imports) {
+    const text = await bundle(module, imports, platform, module.startsWith('@synod/') ? undefined : cwd);
     sizes.push({ module, imports, 'kB minified and gzipped': gzipSync(text).length / 1000 });
   }
   const closing = new AbortController();
@@ -95,6 +95,7 @@ export function repeating(once: () => unknown): Repeat {
 async function bundle(
   module: string,
   names: string,
+  platform: 'node' | 'browser',
   resolveDir = fileURLToPath(new URL('.', import.meta.url)),
 ): Promise<string> {
   const { outputFiles } = await build({
@@ -102,7 +103,7 @@ async function bundle(
     bundle: true,
     minify: true,
     format: 'esm',
-    platform: 'node',
+    platform,
     external: ['*.node'],
     write: false,
     logLevel: 'error',

@@ -1,62 +1,59 @@
-/** Compares the typed calls of `@synod/transport-ws` with birpc over `ws`. Both ends run in this process, over loopback. */
-import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
+/**
+ * Compares the typed calls of `@synod/transport-ws` with birpc over `ws`, socket.io and Cap'n Web. Both ends run in this
+ * process, over loopback.
+ */
 import { reservePorts } from '@synod/testing/internal/processes';
-import { createWebSocketTransport, typedCalls } from '@synod/transport-ws';
-import { WebSocket, WebSocketServer } from 'ws';
+import { createWebSocketServer, createWebSocketTransport, typedCalls } from '@synod/transport-ws';
+import { createWebSocketClient } from '@synod/transport-ws/client';
+import { connectBirpc, connectCapnWeb, connectSocketIo, methods, order, type Service } from './call-peers.js';
 import type { Comparison, Repeat } from './comparison.js';
-
-interface Order {
-  readonly customer: string;
-  readonly items: readonly { readonly id: number; readonly count: number }[];
-}
-
-const order: Order = { customer: 'customer-4711', items: [1, 2, 3].map((id) => ({ id, count: 2 })) };
-const methods = {
-  place: ({ customer, items }: Order) => ({ customer, lines: items.length, isAccepted: true }),
-};
-
-type CreateBirpc = (functions: typeof methods, channel: object) => { place(input: Order): Promise<unknown> };
 
 /** The RPC benchmark. The time per call includes the work of both the caller and the receiver. */
 export const calls: Comparison = {
-  peers: ['birpc@4.2.0'],
+  peers: ['birpc@4.2.0', 'capnweb@0.12.0'],
   imports: [
     ['@synod/transport-ws', 'createWebSocketTransport, typedCalls'],
-    ['birpc', 'createBirpc'],
+    ['@synod/transport-ws/client', 'createWebSocketClient, typedCalls', 'browser'],
+    ['birpc', 'createBirpc', 'browser'],
+    ['capnweb', 'newWebSocketRpcSession, RpcTarget', 'browser'],
   ],
   async jobs(loadPeer, closed) {
-    const theirs = await connectBirpc(loadPeer('birpc').createBirpc, closed);
-    const ours = await connectTransports(closed);
-    const candidates = (inFlight: number) => ({
-      'birpc over ws': concurrently(theirs, inFlight),
-      '@synod/transport-ws': concurrently(ours, inFlight),
+    const services = Object.entries({
+      'birpc over ws': await connectBirpc(loadPeer('birpc').createBirpc, closed),
+      'socket.io': await connectSocketIo(closed),
+      capnweb: await connectCapnWeb(loadPeer, closed),
+      '@synod/transport-ws, client and server': await connectClient(closed),
+      '@synod/transport-ws, mesh': await connectTransports(closed),
     });
-    return { 'a call, 64 in flight': candidates(64), 'a call, 1 in flight': candidates(1) };
+    const each = (job: (service: Service) => Repeat) =>
+      Object.fromEntries(services.map(([name, service]) => [name, job(service)]));
+    return {
+      'a call, 64 in flight': each((service) => concurrently(service.place, 64)),
+      'a call, 1 in flight': each((service) => concurrently(service.place, 1)),
+      'a streamed item of 100 bytes': each((service) => service.items),
+      'a result of 1 MiB of bytes': each((service) => concurrently(service.bytes, 1)),
+    };
   },
 };
 
-async function connectBirpc(createBirpc: CreateBirpc, closed: AbortSignal): Promise<() => Promise<unknown>> {
-  const over = (socket: WebSocket) =>
-    createBirpc(methods, {
-      post: (text: string) => socket.send(text),
-      on: (listener: () => void) => socket.on('message', listener),
-      serialize: JSON.stringify,
-      deserialize: JSON.parse,
-    });
-  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 }).on('connection', over);
-  await once(server, 'listening');
-  const socket = new WebSocket(`ws://127.0.0.1:${(server.address() as AddressInfo).port}`);
-  await once(socket, 'open');
-  closed.addEventListener('abort', () => {
-    socket.terminate();
-    server.close();
-  });
-  const remote = over(socket);
-  return () => remote.place(order);
+async function connectClient(closed: AbortSignal): Promise<Service> {
+  const server = createWebSocketServer({ listen: 0, authenticate: () => ({ id: 'client' }) });
+  typedCalls(server, methods);
+  await server.start();
+  const client = createWebSocketClient({ url: server.address?.url ?? '' });
+  const call = typedCalls<typeof methods>(client);
+  await client.start();
+  closed.addEventListener('abort', () => void Promise.all([client.close(), server.close()]));
+  return {
+    place: () => call('place', order),
+    bytes: () => call('bytes'),
+    async items(count) {
+      for await (const _ of call.stream('items', count));
+    },
+  };
 }
 
-async function connectTransports(closed: AbortSignal): Promise<() => Promise<unknown>> {
+async function connectTransports(closed: AbortSignal): Promise<Service> {
   const port = await reservePorts(2);
   const peers = { a: `ws://127.0.0.1:${port}`, b: `ws://127.0.0.1:${port + 1}` };
   const a = createWebSocketTransport({ id: 'a', peers });
@@ -65,7 +62,13 @@ async function connectTransports(closed: AbortSignal): Promise<() => Promise<unk
   const call = typedCalls(a, methods);
   await Promise.all([a.start(), b.start(), a.waitForPeer('b')]);
   closed.addEventListener('abort', () => void Promise.all([a.close(), b.close()]));
-  return () => call('b', 'place', order);
+  return {
+    place: () => call('b', 'place', order),
+    bytes: () => call('b', 'bytes'),
+    async items(count) {
+      for await (const _ of call.stream('b', 'items', count));
+    },
+  };
 }
 
 /** Makes the calls in `inFlight` loops, each of which waits for its answer. */
