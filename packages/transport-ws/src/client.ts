@@ -1,0 +1,20 @@
+/**
+ * The client of `createWebSocketServer`, for Node.js and browsers. It makes and answers typed calls and streams, and
+ * reconnects by itself.
+ *
+ * @packageDocumentation
+ */
+
+export { CallRefusedError } from '@synod/core';
+export type { IncomingCall } from './calls/call-handler.js';
+export type * from './calls/call-types.js';
+export { CallFailedError, ExchangeError } from './calls/exchange-error.js';
+export { typedCalls, withSchema } from './calls/typed-calls.js';
+export {
+  type ClientEvent,
+  type ClientLimits,
+  defaultClientLimits,
+  type WebSocketClientOptions,
+} from './client/client-options.js';
+export { createWebSocketClient, type WebSocketClient } from './client/websocket-client.js';
+export type { DrainOptions } from './link/graceful-close.js';

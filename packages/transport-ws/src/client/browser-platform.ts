@@ -1,0 +1,47 @@
+/** The socket of a client in a browser, or on another platform with the standard `WebSocket`. */
+import type { ClientPlatform } from './client-socket.js';
+
+// This package is compiled without the type definitions of the DOM.
+declare const WebSocket: new (
+  url: string,
+) => {
+  binaryType: string;
+  readonly bufferedAmount: number;
+  readonly readyState: number;
+  onopen(): void;
+  onmessage(event: { readonly data: ArrayBuffer | string }): void;
+  onclose(event: { readonly code: number; readonly reason: string }): void;
+  send(message: Uint8Array): void;
+  close(code: number): void;
+};
+
+/** A browser does not report when it has sent a message. Above this many unsent bytes, the socket is polled. */
+const unsentBytesMax = 1024 * 1024;
+const pollMs = 10;
+const openState = 1;
+
+/** The platform of browsers. */
+export const platform: ClientPlatform = {
+  allocate: (length) => new Uint8Array(length),
+  // A timer would collect more items, but browsers delay the timers of hidden pages.
+  afterTurn: (callback) => queueMicrotask(callback),
+  dial(url, { onOpen, onMessage, onClose }) {
+    const socket = new WebSocket(url);
+    socket.binaryType = 'arraybuffer';
+    socket.onopen = onOpen;
+    socket.onmessage = ({ data }) =>
+      typeof data === 'string' ? onClose('the server sent text') : onMessage(new Uint8Array(data));
+    socket.onclose = ({ code, reason }) => onClose(reason, code);
+    return {
+      send(message, onWritten) {
+        const poll = (): void => {
+          if (socket.bufferedAmount < unsentBytesMax) onWritten();
+          else if (socket.readyState === openState) setTimeout(poll, pollMs);
+        };
+        socket.send(message);
+        queueMicrotask(poll);
+      },
+      close: (code) => socket.close(code),
+    };
+  },
+};

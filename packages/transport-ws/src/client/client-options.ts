@@ -1,0 +1,141 @@
+/** Options and events of a client, their defaults and their validation. */
+import { encodeUtf8, InvalidArgumentError } from '@synod/core';
+import {
+  isLoopback,
+  type Optional,
+  parseInteger,
+  parseKnown,
+  timerDelayMsMax,
+} from '@synod/core/toolkit';
+import { Backoff } from '../backoff.js';
+import { type CallbackEvent, Callbacks, platformClock } from '../callbacks.js';
+import type { ExchangeSettings } from '../calls/exchange-link.js';
+import { credentialsBytesMax } from '../link/link-handshake.js';
+import { parseLinkLimits } from '../link/link-limits.js';
+
+/** Limits of a client. Each is an integer from 1 to 2^31 - 1. The server's own limits apply to what the client sends. */
+export interface ClientLimits {
+  /** Maximum size of an input, result or item from the server, in bytes; at least 16384. Default 16 MiB. */
+  readonly messageBytesMax: number;
+  /** Maximum number of open calls and streams, in each direction. Default 1024. */
+  readonly callsOpenMax: number;
+  /** Maximum total size of the inputs of the server's open calls, in bytes; at least `messageBytesMax`. Default 16 MiB. */
+  readonly callBytesMax: number;
+  /** Default timeout of a call, including its wait for a connection, in milliseconds. Default 10000. */
+  readonly callTimeoutMs: number;
+  /** Time limit for one attempt to connect, including `credentials()`, in milliseconds. Default 10000. */
+  readonly handshakeTimeoutMs: number;
+}
+
+/** An event of a client. */
+export type ClientEvent =
+  /** The server has accepted the client, and given it this id. */
+  | { readonly type: 'up'; readonly id: string }
+  /** The connection has ended. */
+  | { readonly type: 'down'; readonly reason: string }
+  /** An attempt has failed or the connection has ended. The next attempt starts in `delayMs` milliseconds. */
+  | { readonly type: 'retrying'; readonly reason: string; readonly delayMs: number }
+  /** The server has refused the client, which makes no further attempt until `start` is called again. */
+  | { readonly type: 'refused'; readonly reason: string }
+  | CallbackEvent;
+
+/** Options of {@link createWebSocketClient}. */
+export interface WebSocketClientOptions {
+  /** The server's address, such as `wss://example.com/calls`. In a browser, a path means the page's own server. */
+  readonly url: string;
+  /**
+   * What the server's `authenticate` receives, such as a token: at most 8 KiB of UTF-8. A function is called for each
+   * attempt, so it can renew the token. If it throws, the client tries again later. Default: the empty string.
+   */
+  readonly credentials?: string | (() => string | Promise<string>) | undefined;
+  /** Allows `credentials` over `ws://` to another machine, although the network can read them. Default `false`. */
+  readonly insecureAllowPlainCredentials?: boolean | undefined;
+  /**
+   * The longest wait after the first failure, which doubles with each further failure up to `delayMsMax`, in
+   * milliseconds. With `false`, the client connects only once for each `start`. Default `{ baseMs: 250, delayMsMax: 5000 }`.
+   */
+  readonly reconnect?:
+    | { readonly baseMs?: number | undefined; readonly delayMsMax?: number | undefined }
+    | false
+    | undefined;
+  /** Limits that differ from the defaults. */
+  readonly limits?: Optional<ClientLimits> | undefined;
+  /** Called with each event. Default: a warning for a refusal, for five failed attempts, and for a handler's error. */
+  readonly onEvent?: ((event: ClientEvent) => void) | undefined;
+}
+
+/** Validated options with all defaults filled in. */
+export interface ClientSettings extends ExchangeSettings {
+  readonly url: string;
+  readonly limits: ClientLimits;
+  readonly callbacks: Callbacks<ClientEvent>;
+  readonly hasListener: boolean;
+  /** `undefined` if the client does not reconnect. */
+  readonly backoff: Backoff | undefined;
+  /** Returns the credentials for an attempt. */
+  credentials(): Promise<string>;
+}
+
+/** Default limits of a client. */
+export const defaultClientLimits: ClientLimits = {
+  messageBytesMax: 2 ** 24,
+  callsOpenMax: 1024,
+  callBytesMax: 2 ** 24,
+  callTimeoutMs: 10_000,
+  handshakeTimeoutMs: 10_000,
+};
+
+const optionNames = ['url', 'credentials', 'insecureAllowPlainCredentials', 'reconnect', 'limits', 'onEvent'];
+
+/**
+ * Validates options and fills in defaults.
+ *
+ * @throws InvalidArgumentError that names the first invalid option.
+ */
+export function parseClientOptions(options: WebSocketClientOptions): ClientSettings {
+  const { credentials = '', reconnect = {}, limits = {}, onEvent } = parseKnown(options, 'options', optionNames);
+  const { href, protocol, hostname } = parseUrl(options.url);
+  if (typeof credentials !== 'function') parseCredentials(credentials);
+  const isPlain = protocol === 'ws:' && !isLoopback(hostname.replace(/[[\]]/g, ''));
+  if (credentials !== '' && isPlain && options.insecureAllowPlainCredentials !== true)
+    throw new InvalidArgumentError(
+      `credentials would reach ${hostname} unencrypted: use wss://, or set insecureAllowPlainCredentials`,
+    );
+  return {
+    id: 'the client',
+    url: href,
+    clock: platformClock,
+    limits: parseLinkLimits(limits, defaultClientLimits),
+    handlers: new Map(),
+    callbacks: new Callbacks(onEvent),
+    hasListener: onEvent !== undefined,
+    keepsMessages: true,
+    backoff: reconnect === false ? undefined : parseBackoff(reconnect),
+    credentials: async () =>
+      typeof credentials === 'function' ? parseCredentials(await credentials()) : credentials,
+  };
+}
+
+function parseUrl(given: string): URL {
+  try {
+    const url = new URL(given, Reflect.get(globalThis, 'location')?.href);
+    url.protocol = url.protocol.replace('http', 'ws');
+    if (typeof given === 'string' && /^wss?:\/\/[^/@]+\/[^#]*$/.test(url.href)) return url;
+  } catch {
+    // The message below does not quote the URL, which may contain a password.
+  }
+  throw new InvalidArgumentError('url must have the form ws://host:port/path or wss://host:port/path');
+}
+
+function parseCredentials(credentials: string): string {
+  if (typeof credentials === 'string' && encodeUtf8(credentials).length <= credentialsBytesMax) return credentials;
+  throw new InvalidArgumentError(`credentials must be a string of at most ${credentialsBytesMax} bytes`);
+}
+
+function parseBackoff(reconnect: Exclude<WebSocketClientOptions['reconnect'], false | undefined>): Backoff {
+  parseKnown(reconnect, 'reconnect', ['baseMs', 'delayMsMax']);
+  const { delayMsMax: given } = reconnect;
+  const delayMsMax = parseInteger(given ?? timerDelayMsMax, 'reconnect.delayMsMax', 1, timerDelayMsMax);
+  const baseMs = parseInteger(reconnect.baseMs ?? Math.min(250, delayMsMax), 'reconnect.baseMs', 1, delayMsMax);
+  return new Backoff(baseMs, given ?? Math.max(5000, baseMs), Math.random);
+}

@@ -1,0 +1,183 @@
+/**
+ * Carries the items of calls between a client and a server. A WebSocket message is a batch of items, each with a u8 tag,
+ * a varint length and a body. A message of more than {@link batchBytesMax} has only one item. Unlike the mesh, this link
+ * has no lanes, checksums or send window, and holds no buffer while it is idle.
+ */
+import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
+import { type Deferred, deferred } from '@synod/core/toolkit';
+import { Exchange } from '../calls/exchange.js';
+import { type ExchangeItem, type Failure, itemTag, writeItemHead } from '../calls/exchange-items.js';
+import type { ExchangeLink, ExchangeSettings, PushResult } from '../calls/exchange-link.js';
+import { payloadBytes, writePayload } from '../calls/payload.js';
+import type { LinkLimits } from './link-handshake.js';
+
+/** The functions that differ between Node.js and browsers. */
+export interface LinkPlatform {
+  /** Returns memory for a message. It need not be filled with zeros. */
+  allocate(length: number): Uint8Array;
+  /** Calls a function once the code that is running has had the chance to queue more items. */
+  afterTurn(callback: () => void): void;
+}
+
+/** The open socket of a link. */
+export interface LinkSocket {
+  /** Sends a message, and calls `onWritten` later, when it no longer waits in this process. */
+  send(message: Uint8Array, onWritten: () => void): void;
+  /** Called for each item that finds the send queue full. At an overflow of forced items, the connection must end. */
+  onFull?(isOverflow: boolean): void;
+}
+
+const batchBytesMax = 64 * 1024;
+/** At this size the send queue is full. The item that fills it may have any size. */
+const queueBytesMax = 1024 * 1024;
+/** The tag and the length of an item take at most this many bytes. */
+const prefixBytesMax = 6;
+
+const head = new ByteWriter();
+/** The writer of the last batch, for the next batch of any link. */
+let spareBatch: ByteWriter | undefined;
+
+/** One connection's link. Calls that are made before {@link open} wait for it. */
+export class BatchLink implements ExchangeLink {
+  readonly peer: string;
+  readonly identity: unknown;
+  /** The calls on this link. */
+  readonly exchange: Exchange;
+  /** Bytes that are queued here or in the socket. */
+  queuedBytes = 0;
+  readonly #platform: LinkPlatform;
+  #socket: LinkSocket | undefined;
+  #messageBytesMax = 0;
+  #batch: ByteWriter | undefined;
+  /** Number of messages that wait in the socket. */
+  #writes = 0;
+  /** Bytes of the forced items since the queue last had room. */
+  #excessBytes = 0;
+  #room: Deferred<boolean> | undefined;
+  #isEnded = false;
+
+  constructor(peer: string, identity: unknown, settings: ExchangeSettings, platform: LinkPlatform) {
+    this.peer = peer;
+    this.identity = identity;
+    this.#platform = platform;
+    this.exchange = new Exchange(this, settings);
+  }
+
+  get isFull(): boolean {
+    return this.#socket === undefined || this.queuedBytes >= queueBytesMax;
+  }
+
+  /** Starts to send, within the limits that the other end has announced. */
+  open(socket: LinkSocket, limits: LinkLimits): void {
+    this.#socket = socket;
+    this.#messageBytesMax = limits.messageBytesMax;
+    this.exchange.outgoing.peerLimits = limits;
+    this.#announceRoom(true);
+  }
+
+  /**
+   * Handles a message.
+   *
+   * @throws DecodeError when it is damaged, or violates the protocol.
+   */
+  receive(message: Uint8Array): void {
+    const reader = new ByteReader(message);
+    while (reader.remaining > 0 && !this.#isEnded) {
+      const tag = reader.u8();
+      const body = reader.bytes();
+      // Otherwise one message could block the process with a million items.
+      if (message.length > batchBytesMax && reader.remaining > 0)
+        throw new DecodeError('a long message has several items');
+      this.exchange.receive(tag, body);
+    }
+  }
+
+  push(item: ExchangeItem, bound: 'bounded' | 'forced'): PushResult {
+    const socket = this.#socket;
+    if (socket === undefined) return 'lane-full';
+    head.clear();
+    const payload = writeItemHead(head, item);
+    const bodyBytes = head.length + payloadBytes(payload);
+    const bytes = bodyBytes + prefixBytesMax;
+    if (bytes > this.#messageBytesMax) return 'too-large';
+    if (this.isFull && bound === 'bounded') {
+      socket.onFull?.(false);
+      return 'lane-full';
+    }
+    const isExcess = this.isFull;
+    const earlier = this.#batch;
+    const isAlone = bytes > batchBytesMax;
+    const fits =
+      earlier !== undefined && earlier.length + bytes <= Math.min(batchBytesMax, this.#messageBytesMax);
+    const writer = fits ? earlier : isAlone ? new ByteWriter(this.#platform.allocate(bytes)) : takeBatch();
+    const lengthBefore = writer.length;
+    writer.u8(itemTag[item.type]);
+    writer.varint(bodyBytes);
+    writer.raw(head.view());
+    writePayload(writer, payload);
+    this.queuedBytes += writer.length - lengthBefore;
+    if (!fits) {
+      this.#batch = isAlone ? undefined : writer;
+      if (earlier !== undefined) this.#sendBatch(earlier);
+      if (isAlone) this.#send(writer.view());
+      else if (this.#writes === 0) this.#platform.afterTurn(() => this.flush());
+    }
+    if (isExcess) {
+      this.#excessBytes += bytes;
+      socket.onFull?.(this.#excessBytes > queueBytesMax);
+    }
+    return 'queued';
+  }
+
+  room(): Promise<boolean> {
+    if (this.#isEnded || !this.isFull) return Promise.resolve(!this.#isEnded);
+    this.#room ??= deferred();
+    return this.#room.promise;
+  }
+
+  flush(): void {
+    const batch = this.#batch;
+    this.#batch = undefined;
+    if (batch !== undefined) this.#sendBatch(batch);
+  }
+
+  /** Drops what is queued, and fails all calls. */
+  end(failure: Failure): void {
+    this.#isEnded = true;
+    this.#socket = undefined;
+    this.#batch = undefined;
+    this.exchange.end(failure);
+    this.#announceRoom(false);
+  }
+
+  #sendBatch(batch: ByteWriter): void {
+    const message = this.#platform.allocate(batch.length);
+    message.set(batch.view());
+    batch.clear();
+    spareBatch = batch;
+    this.#send(message);
+  }
+
+  #send(message: Uint8Array): void {
+    const { length } = message;
+    this.#writes++;
+    this.#socket?.send(message, () => {
+      this.queuedBytes -= length;
+      // A batch grows while the socket is busy, because many short messages would take far more memory than their bytes.
+      if (--this.#writes === 0) this.flush();
+      if (!this.isFull) this.#announceRoom(true);
+    });
+  }
+
+  #announceRoom(hasRoom: boolean): void {
+    this.#excessBytes = 0;
+    this.#room?.resolve(hasRoom);
+    this.#room = undefined;
+  }
+}
+
+function takeBatch(): ByteWriter {
+  const batch = spareBatch ?? new ByteWriter();
+  spareBatch = undefined;
+  return batch;
+}

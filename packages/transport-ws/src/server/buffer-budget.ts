@@ -1,0 +1,53 @@
+/** Limits the bytes that all connections of a server hold together. */
+
+/** A connection, as the budget sees it. */
+export interface BufferHolder {
+  /** The bytes that it holds now; 0 once it has ended. */
+  readonly heldBytes: number;
+  /** Its share of the budget's total. Only the budget changes it. */
+  countedBytes: number;
+  end(reason: string): void;
+}
+
+/** Cuts the largest holders while the total is over the limit. */
+export class BufferBudget {
+  readonly #holders: ReadonlySet<BufferHolder>;
+  readonly #bytesMax: number;
+  #bytes = 0;
+  #isEnforcing = false;
+
+  /** @param holders - All connections. The set is read only when the limit is exceeded. */
+  constructor(holders: ReadonlySet<BufferHolder>, bytesMax: number) {
+    this.#holders = holders;
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Notes what a connection holds. Call it whenever that may have grown, and when the connection has ended. */
+  update(holder: BufferHolder): void {
+    this.#count(holder);
+    if (this.#bytes <= this.#bytesMax || this.#isEnforcing) return;
+    this.#isEnforcing = true;
+    // Later, so that no connection ends in the middle of sending an item.
+    queueMicrotask(() => this.#enforce());
+  }
+
+  #count(holder: BufferHolder): void {
+    const bytes = holder.heldBytes;
+    this.#bytes += bytes - holder.countedBytes;
+    holder.countedBytes = bytes;
+  }
+
+  #enforce(): void {
+    for (;;) {
+      let largest: BufferHolder | undefined;
+      // Connections do not report everything that they release, so all are counted again.
+      for (const holder of this.#holders) {
+        this.#count(holder);
+        if (holder.countedBytes > (largest?.countedBytes ?? 0)) largest = holder;
+      }
+      if (this.#bytes <= this.#bytesMax || largest === undefined) break;
+      largest.end(`the clients hold more than bufferedBytesMax, and this one holds the most`);
+    }
+    this.#isEnforcing = false;
+  }
+}

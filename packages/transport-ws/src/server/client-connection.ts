@@ -1,0 +1,196 @@
+/** The server's end of one WebSocket, from the client's hello until the socket is closed. */
+import type { Socket } from 'node:net';
+import { DecodeError } from '@synod/core';
+import { describeThrown } from '@synod/core/toolkit';
+import type { WebSocket } from 'ws';
+import { indefiniteFailure } from '../calls/exchange-error.js';
+import { printable } from '../calls/printable.js';
+import type { RemoteEnd } from '../connection/peer-socket.js';
+import { type HeartbeatCallbacks, startHeartbeat } from '../heartbeat.js';
+import { BatchLink, type LinkSocket } from '../link/batch-link.js';
+import {
+  closeCode,
+  type Hello,
+  type LinkLimits,
+  messageBytesMin,
+  readHello,
+  writeWelcome,
+} from '../link/link-handshake.js';
+import { nodeLinkPlatform } from '../link/node-link.js';
+import type { BufferBudget, BufferHolder } from './buffer-budget.js';
+import type { ClientIdentity, ServerSettings } from './server-options.js';
+
+/** The server, as its connections see it. */
+export interface ConnectionHost {
+  readonly settings: ServerSettings;
+  readonly budget: BufferBudget;
+  /** The connection has ended. Called once. */
+  onEnded(connection: ClientConnection, reason: string): void;
+  /** Its socket is closed. Called once, after `onEnded`. */
+  onClosed(connection: ClientConnection): void;
+}
+
+/** A close frame can hold a reason of this many bytes (RFC 6455 §5.5). */
+const closeReasonBytesMax = 123;
+
+/** A connection of a client. */
+export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferHolder {
+  /** The client's address and port. */
+  readonly remote: string;
+  /** `undefined` until the client is admitted. */
+  link: BatchLink | undefined;
+  countedBytes = 0;
+  isEnded = false;
+  readonly #socket: WebSocket;
+  /** `undefined` on Bun, where only complete messages can be counted. */
+  readonly #tcp: Socket | undefined;
+  readonly #host: ConnectionHost;
+  #onHello: ((hello: Hello) => void) | undefined;
+  /** Bytes that have arrived, but are not part of a handled message. */
+  #partialBytes = 0;
+  #lastReadBytes = 0;
+  #frames = 0;
+  #stopHeartbeat: (() => void) | undefined;
+  #unreadTimer: NodeJS.Timeout | undefined;
+
+  /** @param onHello - Called with the client's first message. It leads to {@link admit} or {@link end}. */
+  constructor(socket: WebSocket, end: RemoteEnd, host: ConnectionHost, onHello: (hello: Hello) => void) {
+    this.remote = end.remote;
+    this.#socket = socket;
+    this.#tcp = end.tcp;
+    this.#host = host;
+    this.#onHello = onHello;
+    const onControlFrame = (data: Buffer): void => this.#countFrame(data.length);
+    this.#tcp?.prependListener('data', (chunk: Buffer) => this.#onRead(chunk.length));
+    socket.on('message', (data: Buffer, isBinary) => this.#onMessage(data, isBinary));
+    socket.on('ping', onControlFrame).on('pong', onControlFrame);
+    socket.on('error', (error) => this.end(error.message, closeCode.damaged));
+    socket.on('close', (code) => {
+      this.end(code === closeCode.closing ? 'the client closed the connection' : 'the connection was lost');
+      this.#host.onClosed(this);
+    });
+  }
+
+  get heldBytes(): number {
+    if (this.link === undefined || this.isEnded) return 0;
+    return this.#partialBytes + this.link.queuedBytes + this.link.exchange.heldBytes;
+  }
+
+  /** Sends the welcome, and starts to carry calls. */
+  admit(identity: ClientIdentity, clientLimits: LinkLimits): void {
+    const { settings } = this.#host;
+    const { limits, heartbeatMs, clock } = settings;
+    this.#socket.send(writeWelcome({ limits, heartbeatMs, id: identity.id }));
+    this.#partialBytes = 0;
+    this.link = new BatchLink(identity.id, identity, settings, nodeLinkPlatform);
+    this.link.open(this, clientLimits);
+    this.#stopHeartbeat = startHeartbeat(clock, heartbeatMs, heartbeatMs, this).stop;
+  }
+
+  /**
+   * Ends the connection. Later calls do nothing.
+   *
+   * @param reason - Why. The client learns it if there is a code.
+   * @param code - The code of the close frame. Without one, the connection is cut, which frees its buffers at once.
+   */
+  end(reason: string, code?: number): void {
+    if (this.isEnded) return;
+    this.isEnded = true;
+    this.#partialBytes = 0;
+    this.#stopHeartbeat?.();
+    clearTimeout(this.#unreadTimer);
+    const text = printable(reason);
+    if (code === undefined) this.#socket.terminate();
+    else this.#socket.close(code, text.replace(/[^ -~]/g, '?').slice(0, closeReasonBytesMax));
+    this.#host.budget.update(this);
+    this.#host.onEnded(this, text);
+    this.link?.end(indefiniteFailure(code === closeCode.closing ? 'CLOSED' : 'PEER_LOST', text));
+  }
+
+  send(message: Uint8Array, onWritten: () => void): void {
+    this.#socket.send(message, () => {
+      clearTimeout(this.#unreadTimer);
+      this.#unreadTimer = undefined;
+      onWritten();
+      this.#watchQueue();
+    });
+    this.#watchQueue();
+  }
+
+  onFull(isOverflow: boolean): void {
+    // The caller may be in the middle of changing the calls that the end of a connection changes too.
+    queueMicrotask(() => {
+      if (isOverflow) this.end('the client sends requests but does not read the answers');
+      else this.#host.budget.update(this);
+    });
+  }
+
+  bytesReceived(): number {
+    return this.#tcp?.bytesRead ?? this.#frames;
+  }
+
+  /** A browser answers a ping even while its page is frozen, but does not show it to the page. So the page gets a beat. */
+  beat(): void {
+    if (this.#socket.bufferedAmount > 0) return;
+    this.#socket.ping();
+    this.link?.push({ type: 'beat' }, 'bounded');
+  }
+
+  onSilence(): void {
+    this.end('the client is silent');
+  }
+
+  #watchQueue(): void {
+    if (this.isEnded) return;
+    const { settings, budget } = this.#host;
+    const { unreadMsMax } = settings.limits;
+    if (this.#socket.bufferedAmount > 0)
+      this.#unreadTimer ??= setTimeout(
+        () => this.end(`the client has not read a message within ${unreadMsMax} ms`),
+        unreadMsMax,
+      );
+    budget.update(this);
+  }
+
+  /** Counts what `ws` buffers: a client can begin a long message and never finish it. */
+  #onRead(bytes: number): void {
+    this.#partialBytes += bytes;
+    this.#lastReadBytes = bytes;
+    if (this.link !== undefined && !this.isEnded) this.#host.budget.update(this);
+    else if (this.#partialBytes > messageBytesMin) {
+      this.end(`received more than ${messageBytesMin} bytes during the handshake`);
+      this.#socket.terminate();
+    }
+  }
+
+  #countFrame(bytes: number): void {
+    this.#frames++;
+    // A client's frame has a header of at least 6 bytes.
+    if (this.link !== undefined && !this.isEnded) this.#partialBytes = Math.max(0, this.#partialBytes - bytes - 6);
+  }
+
+  #onMessage(message: Buffer, isBinary: boolean): void {
+    if (this.isEnded) return;
+    this.#countFrame(message.length);
+    try {
+      if (!isBinary) throw new DecodeError('received text: connect with createWebSocketClient');
+      if (this.link === undefined) return this.#onHandshake(message);
+      // This forgets longer headers: only the rest of the last read can belong to the next message.
+      this.#partialBytes = Math.min(this.#partialBytes, this.#lastReadBytes);
+      this.link.receive(message);
+      this.#host.budget.update(this);
+    } catch (error) {
+      if (!(error instanceof DecodeError)) this.#host.settings.guard.report('a message of a client', error);
+      this.end(error instanceof DecodeError ? describeThrown(error) : 'internal error', closeCode.damaged);
+    }
+  }
+
+  #onHandshake(message: Buffer): void {
+    const onHello = this.#onHello;
+    this.#onHello = undefined;
+    if (onHello === undefined) throw new DecodeError('received a second message before the welcome');
+    const hello = readHello(message);
+    if (hello !== undefined) onHello(hello);
+    else this.end('client and server have no protocol version in common: upgrade the older', closeCode.refused);
+  }
+}
