@@ -1,0 +1,200 @@
+/** A server and its clients: authentication, calls in both directions, reconnection and closing. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { deferred } from '@synod/core/toolkit';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { createWebSocketClient } from '../src/client.js';
+import { createWebSocketServer, typedCalls } from '../src/index.js';
+import { createClient, startClient, startProxy, startServer } from './test-server.js';
+
+describe('calls', () => {
+  it('go in both directions, and handlers get the identity', async () => {
+    const hub = await startServer({ authenticate: async () => ({ id: 'ada@example.com', role: 'admin' }) });
+    const { client, call } = await startClient(hub.url);
+    expect(client.id).toBe('ada@example.com');
+    expect(await call('who')).toEqual({ from: client.id, identity: { id: client.id, role: 'admin' } });
+    expect(await hub.call('ada@example.com', 'echo', new Set([1n]))).toEqual(new Set([1n]));
+    await expect(hub.call('bob', 'echo', 1)).rejects.toMatchObject({ code: 'NOT_CONNECTED', effect: 'none' });
+  });
+
+  it('wait for the limits of the other end, and keep their bytes', async () => {
+    const { call } = await startClient((await startServer()).url);
+    const inputs = Array.from({ length: 300 }, (_, at) => Buffer.alloc(at % 15 === 0 ? 2 ** 20 : at * 300, at));
+    const results = await Promise.all(inputs.map((input) => call('echo', input)));
+    expect(inputs.every((input, at) => input.equals(results[at] as Buffer))).toBe(true);
+  });
+
+  it('fail alone if they are too large', async () => {
+    const { call, events } = await startClient((await startServer()).url);
+    await expect(call('echo', new Uint8Array(2 ** 21))).rejects.toMatchObject({ code: 'TOO_LARGE', effect: 'none' });
+    await expect(call('bytes', 2 ** 24)).rejects.toMatchObject({ code: 'TOO_LARGE', effect: 'unknown' });
+    expect(await call('echo', 1)).toBe(1);
+    expect(events).toHaveLength(1);
+  });
+
+  it('go to the newest connection of an id, which is present until its last one ends', async () => {
+    const hub = await startServer();
+    const [older, newer] = [await startClient(hub.url), await startClient(hub.url)];
+    await hub.call('ada', 'bytes', 1);
+    expect([older.counts.made, newer.counts.made]).toEqual([0, 1]);
+    await newer.client.close();
+    await hub.call('ada', 'bytes', 1);
+    expect(hub.server.connected()).toEqual(['ada']);
+    await older.client.close();
+    await expect.poll(() => hub.presence).toEqual(['+ada', '-ada']);
+  });
+
+  it("share the application's HTTP server", async () => {
+    const server = createServer((_, response) => response.end('the application'));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const { url } = await startServer({ listen: { server, path: '/calls' } });
+    expect(await (await startClient(url)).call('echo', 1)).toBe(1);
+    expect(await (await fetch(new URL('/', url.replace('ws', 'http')))).text()).toBe('the application');
+  });
+});
+
+describe('authentication', () => {
+  it('stops a refused client, until it is started again', async () => {
+    const { url, server } = await startServer({
+      authenticate: ({ credentials }) => (credentials === 'right' ? { id: 'ada' } : undefined),
+    });
+    let token = 'wrong';
+    const { client, call, events } = createClient(url, { credentials: () => token });
+    const refusal = { code: 'REFUSED', effect: 'none' };
+    await Promise.all([call('echo', 1), client.start()].map((one) => expect(one).rejects.toMatchObject(refusal)));
+    await expect(call('echo', 1)).rejects.toMatchObject(refusal);
+    expect(events.map(({ type }) => type)).toEqual(['refused']);
+    expect(server.connected()).toEqual([]);
+    token = 'right';
+    await client.start();
+    expect(await call('echo', 1)).toBe(1);
+  });
+
+  it('is tried again with new credentials after an error at either end, which the client does not see', async () => {
+    const hub = await startServer({
+      authenticate({ credentials }) {
+        if (credentials === 'token-2') throw new Error('the secret database is down');
+        return { id: credentials === 'token-3' ? '' : credentials };
+      },
+    });
+    let attempts = 0;
+    const credentials = () => (++attempts === 1 ? Promise.reject(new Error('no token')) : `token-${attempts}`);
+    const { client, events } = await startClient(hub.url, { credentials });
+    expect(client.id).toBe('token-4');
+    expect(JSON.stringify(events)).not.toContain('secret');
+    expect(hub.events[0]).toMatchObject({ type: 'callbackFailed', reason: expect.stringContaining('secret') });
+  });
+
+  it('does not admit a client that was disconnected while it was being checked', async () => {
+    const [asked, answer] = [deferred(), deferred<{ id: string }>()];
+    const hub = await startServer({
+      authenticate() {
+        asked.resolve();
+        return answer.promise;
+      },
+    });
+    const started = createClient(hub.url, { reconnect: false }).client.start();
+    await asked.promise;
+    hub.server.disconnect('ada');
+    answer.resolve({ id: 'ada' });
+    await expect(started).rejects.toMatchObject({ code: 'NOT_CONNECTED' });
+    expect(hub.presence).toEqual([]);
+  });
+});
+
+describe('reconnection', () => {
+  it('fails what is open, repeats nothing, and lets new calls wait', async () => {
+    const hub = await startServer();
+    const proxy = await startProxy(hub.url);
+    const { call } = await startClient(proxy.url);
+    const open = call('hang', 0);
+    await expect.poll(() => hub.counts.running).toBe(1);
+    proxy.reset();
+    await expect(open).rejects.toMatchObject({ code: 'PEER_LOST', effect: 'unknown' });
+    expect(await call('echo', 1)).toBe(1);
+    await expect.poll(() => hub.counts.running).toBe(0);
+  });
+
+  it('waits for a server that starts later, and a call waits only until its deadline', async () => {
+    const first = await startServer();
+    await first.server.close();
+    const { client, call } = createClient(first.url);
+    const started = client.start();
+    await expect(call('bytes', 1, { timeoutMs: 20 })).rejects.toMatchObject({ code: 'TIMED_OUT', effect: 'none' });
+    const waiting = call('echo', 1);
+    const second = await startServer({ listen: Number(new URL(first.url).port) });
+    await started;
+    expect([await waiting, second.counts.made]).toEqual([1, 0]);
+  });
+
+  it('follows a silence, which both ends notice', async () => {
+    const hub = await startServer({ heartbeatMs: 50 });
+    const proxy = await startProxy(hub.url);
+    const { events } = await startClient(proxy.url);
+    proxy.hold('both');
+    await expect.poll(hub.downs).toContain('ada: the client is silent');
+    await expect.poll(() => events.map(({ type }) => type).slice(0, 4)).toEqual(['up', 'down', 'retrying', 'up']);
+  });
+
+  it('is not needed on an idle connection', async () => {
+    const hub = await startServer({ heartbeatMs: 30 });
+    const proxy = await startProxy(hub.url);
+    const { events } = await startClient(proxy.url);
+    let pongs = 0;
+    for (const flow of proxy.flows('fromClient')) flow.onChunk = () => pongs++;
+    await expect.poll(() => pongs).toBeGreaterThan(6);
+    expect(events).toHaveLength(1);
+  });
+});
+
+describe('close', () => {
+  it('of a server lets open calls end, and later calls wait for the next server', async () => {
+    const hub = await startServer();
+    const [began, result] = [deferred(), deferred<number>()];
+    const methods = {
+      slow() {
+        began.resolve();
+        return result.promise;
+      },
+    };
+    typedCalls(hub.server, methods);
+    const { client, call } = await startClient(hub.url);
+    const open = typedCalls<typeof methods>(client)('slow');
+    await began.promise;
+    const closed = hub.server.close();
+    result.resolve(7);
+    expect(await open).toBe(7);
+    await closed;
+    const later = call('echo', 1);
+    await startServer({ listen: Number(new URL(hub.url).port) });
+    expect(await later).toBe(1);
+  });
+
+  it('of a client fails its start, its waiting calls and later calls', async () => {
+    const { client, call } = createClient((await startServer()).url, { credentials: () => new Promise(() => {}) });
+    const failures = [client.start(), call('echo', 1)].map((one) => one.catch((error: unknown) => error));
+    await client.close();
+    failures.push(call('echo', 1).catch((error: unknown) => error));
+    expect(await Promise.all(failures)).toMatchObject(Array(3).fill({ code: 'CLOSED', effect: 'none' }));
+  });
+});
+
+it.each([
+  [{ url: 'ws://example.com', credentials: 'token' }, /unencrypted/],
+  [{ url: 'wss://user:secret@example.com' }, /^url must have the form/],
+  [{ url: '/calls' }, /^url must have the form/],
+  [{ url: 'wss://example.com', credentials: 'é'.repeat(4097) }, /at most 8192 bytes/],
+  [{ url: 'wss://example.com', limits: { messageBytesMax: 5 } }, /limits.messageBytesMax is 5/],
+  [{ url: 'wss://example.com', credential: '' }, /did you mean credentials/],
+])('a client refuses wrong options (%#)', (options, message) => {
+  expect(() => createWebSocketClient(options)).toThrow(message);
+});
+
+it.each(['*', 'null', 'https://*.example.com', 'https://example.com/', 'https://example.com:443'])(
+  'a server refuses the origin %s',
+  (origin) => {
+    const options = { listen: 0, authenticate: () => undefined, origins: [origin] };
+    expect(() => createWebSocketServer(options)).toThrow(/^origins\[0\] is/);
+  },
+);
