@@ -84,7 +84,7 @@ const validMessage = fc.constantFrom(
   helloOf('eve'),
   messageOf(callItem(1, 'echo', { at: new Date(0), keys: new Map([[1n, Uint8Array.of(1)]]) })),
   messageOf(callItem(2, 'hang', 0), { type: 'cancel', id: 2 }, callItem(3, 'hang', [1])),
-  messageOf(STREAMITEMS),
+  messageOf({ ...callItem(4, 'count', { items: 1e9, bytes: 9999 }), type: 'open' }, { type: 'credit', id: 4, bytes: 99 }),
   messageOf({ type: 'reply', id: 1, payload: Uint8Array.of(49) }),
   messageOf({ type: 'draining' }, { type: 'finish' }, { type: 'finished' }),
 );

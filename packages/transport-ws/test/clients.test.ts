@@ -149,7 +149,7 @@ describe('reconnection', () => {
 });
 
 describe('close', () => {
-  it('of a server lets open calls end, and later calls wait for the next server', async () => {
+  it('of a server lets open calls end, and later calls go to the next server meanwhile', async () => {
     const hub = await startServer();
     const [began, result] = [deferred(), deferred<number>()];
     const methods = {
@@ -162,13 +162,15 @@ describe('close', () => {
     const { client, call } = await startClient(hub.url);
     const open = typedCalls<typeof methods>(client)('slow');
     await began.promise;
-    const closed = hub.server.close();
-    result.resolve(7);
-    expect(await open).toBe(7);
-    await closed;
+    const closed = hub.server.close({ drainMs: 600_000 });
+    await expect.poll(() => client.id).toBeUndefined();
     const later = call('echo', 1);
     await startServer({ listen: Number(new URL(hub.url).port) });
     expect(await later).toBe(1);
+    result.resolve(7);
+    expect(await open).toBe(7);
+    await closed;
+    expect(client.id).toBe('ada');
   });
 
   it('of a client fails its start, its waiting calls and later calls', async () => {

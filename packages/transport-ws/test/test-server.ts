@@ -5,8 +5,8 @@ import { FaultProxy } from '@synod/testing/internal/processes';
 import { onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { encodeValue } from '../src/calls/call-values.js';
-import { type ExchangeItem, itemTag, writeItemHead } from '../src/calls/exchange-items.js';
-import { copyPayload } from '../src/calls/payload.js';
+import { type CallItem, type ExchangeItem, itemTag, writeItemHead } from '../src/calls/exchange-items.js';
+import { copyPayload, type Payload } from '../src/calls/payload.js';
 import {
   type ClientEvent,
   createWebSocketClient,
@@ -123,7 +123,7 @@ export function helloOf(credentials: string): Uint8Array {
   return writeHello({ credentials, limits: defaultClientLimits });
 }
 
-export function callItem(id: number, method: string, input: unknown): ExchangeItem {
+export function callItem(id: number, method: string, input: unknown): CallItem<Payload> {
   return { type: 'call', id, method, remainingMs: 60_000, payload: encodeValue(input) };
 }
 

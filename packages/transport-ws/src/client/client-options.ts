@@ -31,7 +31,7 @@ export interface ClientLimits {
 export type ClientEvent =
   /** The server has accepted the client, and given it this id. */
   | { readonly type: 'up'; readonly id: string }
-  /** The connection has ended. */
+  /** The connection has ended, or its server is closing and takes no new calls. */
   | { readonly type: 'down'; readonly reason: string }
   /** An attempt has failed or the connection has ended. The next attempt starts in `delayMs` milliseconds. */
   | { readonly type: 'retrying'; readonly reason: string; readonly delayMs: number }

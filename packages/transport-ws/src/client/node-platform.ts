@@ -8,7 +8,7 @@ import type { ClientPlatform } from './client-socket.js';
 export const platform: ClientPlatform = {
   ...nodeLinkPlatform,
   dial(url, { onOpen, onMessage, onClose }, messageBytesMax) {
-    return new WebSocket(url, { ...linkSocketOptions(messageBytesMax), lookup: sharedLookup })
+    return new WebSocket(url, { ...linkSocketOptions(messageBytesMax), autoPong: true, lookup: sharedLookup })
       .on('open', onOpen)
       .on('message', onMessage)
       .on('error', (error) => onClose(error.message || String(Reflect.get(error, 'code'))))

@@ -1,18 +1,15 @@
 /** A client: connects to one server, and connects again whenever the connection ends. */
 import { platform } from '#client-platform';
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { type Deferred, deferred, describeThrown, emitWarning } from '@synod/core/toolkit';
+import { type Deferred, deferred, emitWarning } from '@synod/core/toolkit';
 import type { Exchange } from '../calls/exchange.js';
 import { definiteFailure, ExchangeError, indefiniteFailure } from '../calls/exchange-error.js';
 import type { Failure } from '../calls/exchange-items.js';
 import type { CallClient, CallPort } from '../calls/exchange-link.js';
-import { printable } from '../calls/printable.js';
-import { startHeartbeat } from '../heartbeat.js';
 import { BatchLink } from '../link/batch-link.js';
 import { type DrainOptions, drain, parseDrainMs } from '../link/graceful-close.js';
-import { closeCode, readWelcome, writeHello } from '../link/link-handshake.js';
 import { type ClientSettings, parseClientOptions, type WebSocketClientOptions } from './client-options.js';
-import type { ClientSocket } from './client-socket.js';
+import { connect } from './server-connection.js';
 
 /** A client of a `createWebSocketServer`. Pass it to `typedCalls` to make and answer calls. */
 export interface WebSocketClient extends CallClient {
@@ -26,7 +23,7 @@ export interface WebSocketClient extends CallClient {
    * `reconnect` is `false`, or `CLOSED`. After the first two, `start` may be called again.
    */
   start(): Promise<void>;
-  /** Waits for open calls, and closes the connection for good. */
+  /** Waits for open calls and streams, and closes the connection for good. */
   close(options?: DrainOptions): Promise<void>;
 }
 
@@ -68,8 +65,9 @@ class Client implements WebSocketClient {
   #started: Deferred<void> | undefined;
   /** Why the client has stopped. */
   #failure: Failure | undefined;
-  /** Ends the connection, the attempt, or the wait for the next attempt. */
-  #cancel: ((reason: string) => void) | undefined;
+  /** The function that ends each connection or attempt. Earlier connections stay while their servers drain. */
+  readonly #connections = new Map<BatchLink, (reason: string) => void>();
+  #cancelRetry: (() => void) | undefined;
   #closing: Promise<void> | undefined;
   #failures = 0;
 
@@ -98,8 +96,12 @@ class Client implements WebSocketClient {
   async #shutDown(drainMs: number): Promise<void> {
     const reason = 'the client was closed';
     this.#stop(definiteFailure('CLOSED', reason));
-    if (this.#link !== undefined) await drain(this.#link.exchange, drainMs);
-    this.#cancel?.(reason);
+    this.#cancelRetry?.();
+    const close = async ([link, end]: [BatchLink, (reason: string) => void]): Promise<void> => {
+      if (!link.isEnded) await drain(link.exchange, drainMs);
+      end(reason);
+    };
+    await Promise.all([...this.#connections].map(close));
   }
 
   #newLink(): BatchLink {
@@ -108,81 +110,58 @@ class Client implements WebSocketClient {
 
   #exchangeFor(method: string): Exchange {
     if (this.#failure !== undefined) throw new ExchangeError('server', method, this.#failure);
-    const exchange = this.#link?.exchange;
-    return exchange === undefined || exchange.isPeerDraining ? this.#nextLink.exchange : exchange;
+    return (this.#link ?? this.#nextLink).exchange;
   }
 
-  /** Makes one attempt, and runs the connection that results from it. */
   #connect(): void {
-    const { url, limits, clock, callbacks, credentials } = this.#settings;
-    let socket: ClientSocket | undefined;
-    let messages = 0;
-    let upMs = Number.POSITIVE_INFINITY;
-    let isEnded = false;
-    const end = (reason: string, code?: number): void => {
-      if (isEnded) return;
-      isEnded = true;
-      stopTimer();
-      socket?.close(closeCode.closing);
-      if (clock.now() - upMs > stableMs) this.#settings.backoff?.reset();
-      this.#onEnded(printable(reason) || `the connection to ${new URL(url).host} failed`, code);
+    const { clock, backoff, callbacks } = this.#settings;
+    const link = this.#nextLink;
+    let upMs: number | undefined;
+    let isLeft = false;
+    const leave = (reason: string, isRefused: boolean): void => {
+      if (isLeft) return;
+      isLeft = true;
+      if (upMs !== undefined && clock.now() - upMs > stableMs) backoff?.reset();
+      this.#onLeft(reason, isRefused);
     };
-    let stopTimer = clock.after(limits.handshakeTimeoutMs, () => end('the handshake timed out'));
-    const onMessage = (message: Uint8Array): void => {
-      if (isEnded || socket === undefined) return;
-      try {
-        if (messages++ > 0) return this.#link?.receive(message);
-        const welcome = readWelcome(message);
-        stopTimer();
-        stopTimer = startHeartbeat(clock, welcome.heartbeatMs, welcome.heartbeatMs, {
-          bytesReceived: () => messages,
-          // The socket answers the server's pings by itself.
-          beat() {},
-          onSilence: () => end('the server is silent'),
-        }).stop;
+    const end = connect(this.#settings, link, {
+      onUp: (id) => {
         upMs = clock.now();
-        this.#nextLink.open(socket, welcome.limits);
-        this.#onUp(welcome.id);
-      } catch (error) {
-        end(describeThrown(error));
-      }
-    };
-    this.#cancel = end;
-    const dial = (hello: Uint8Array): void => {
-      const onOpen = () => socket?.send(hello, () => {});
-      if (!isEnded) socket = platform.dial(url, { onOpen, onMessage, onClose: end }, limits.messageBytesMax);
-    };
-    credentials()
-      .then((text) => dial(writeHello({ limits, credentials: text })))
-      .catch((error: unknown) => {
-        callbacks.guard.report('credentials', error);
-        end(describeThrown(error));
-      });
+        this.id = id;
+        this.#link = link;
+        this.#nextLink = this.#newLink();
+        this.#failures = 0;
+        this.#started?.resolve();
+        callbacks.onEvent({ type: 'up', id });
+      },
+      // Open calls may end on this connection, but new ones need not wait for that.
+      onDraining: () => leave('the server is closing', false),
+      onEnded: (reason, isRefused) => {
+        this.#connections.delete(link);
+        leave(reason, isRefused);
+        if (upMs !== undefined) link.end(indefiniteFailure(this.#isClosed ? 'CLOSED' : 'PEER_LOST', reason));
+      },
+    });
+    this.#connections.set(link, end);
   }
 
-  #onUp(id: string): void {
-    this.id = id;
-    this.#link = this.#nextLink;
-    this.#nextLink = this.#newLink();
-    this.#failures = 0;
-    this.#started?.resolve();
-    this.#settings.callbacks.onEvent({ type: 'up', id });
+  get #isClosed(): boolean {
+    return this.#failure?.code === 'CLOSED';
   }
 
-  #onEnded(reason: string, code: number | undefined): void {
+  /** Retries or stops, because the newest connection or attempt is of no further use. */
+  #onLeft(reason: string, isRefused: boolean): void {
     const { backoff, clock, callbacks, hasListener } = this.#settings;
-    const link = this.#link;
-    const isClosed = this.#failure !== undefined;
-    const isRefused = code === closeCode.refused;
+    const wasUp = this.#link !== undefined;
+    const isClosed = this.#isClosed;
     const delayMs = isClosed || isRefused ? undefined : backoff?.afterFailure();
     this.id = undefined;
     this.#link = undefined;
     // The state is complete before any of the user's code runs, which may call `start` or `close`.
-    if (delayMs !== undefined) this.#cancel = clock.after(delayMs, () => this.#connect());
-    else if (isRefused) this.#stop({ code: 'REFUSED', message: reason, effect: 'none', retryable: false });
-    else if (!isClosed) this.#stop(definiteFailure('NOT_CONNECTED', reason));
-    link?.end(indefiniteFailure(isClosed ? 'CLOSED' : 'PEER_LOST', reason));
-    if (link !== undefined) callbacks.onEvent({ type: 'down', reason });
+    if (delayMs !== undefined) this.#cancelRetry = clock.after(delayMs, () => this.#connect());
+    else if (!isClosed)
+      this.#stop({ code: isRefused ? 'REFUSED' : 'NOT_CONNECTED', message: reason, effect: 'none', retryable: !isRefused });
+    if (wasUp) callbacks.onEvent({ type: 'down', reason });
     if (isRefused) callbacks.onEvent({ type: 'refused', reason });
     if (delayMs !== undefined) callbacks.onEvent({ type: 'retrying', reason, delayMs });
     if (!hasListener && !isClosed && (isRefused || ++this.#failures === silentFailuresMax))

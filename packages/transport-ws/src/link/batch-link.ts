@@ -45,6 +45,7 @@ export class BatchLink implements ExchangeLink {
   readonly exchange: Exchange;
   /** Bytes that are queued here or in the socket. */
   queuedBytes = 0;
+  isEnded = false;
   readonly #platform: LinkPlatform;
   #socket: LinkSocket | undefined;
   #messageBytesMax = 0;
@@ -54,7 +55,6 @@ export class BatchLink implements ExchangeLink {
   /** Bytes of the forced items since the queue last had room. */
   #excessBytes = 0;
   #room: Deferred<boolean> | undefined;
-  #isEnded = false;
 
   constructor(peer: string, identity: unknown, settings: ExchangeSettings, platform: LinkPlatform) {
     this.peer = peer;
@@ -82,7 +82,7 @@ export class BatchLink implements ExchangeLink {
    */
   receive(message: Uint8Array): void {
     const reader = new ByteReader(message);
-    while (reader.remaining > 0 && !this.#isEnded) {
+    while (reader.remaining > 0 && !this.isEnded) {
       const tag = reader.u8();
       const body = reader.bytes();
       // Otherwise one message could block the process with a million items.
@@ -130,7 +130,7 @@ export class BatchLink implements ExchangeLink {
   }
 
   room(): Promise<boolean> {
-    if (this.#isEnded || !this.isFull) return Promise.resolve(!this.#isEnded);
+    if (this.isEnded || !this.isFull) return Promise.resolve(!this.isEnded);
     this.#room ??= deferred();
     return this.#room.promise;
   }
@@ -143,7 +143,7 @@ export class BatchLink implements ExchangeLink {
 
   /** Drops what is queued, and fails all calls. */
   end(failure: Failure): void {
-    this.#isEnded = true;
+    this.isEnded = true;
     this.#socket = undefined;
     this.#batch = undefined;
     this.exchange.end(failure);

@@ -1,4 +1,5 @@
 /** What the server and the client use of Node.js and `ws`. */
+import { socketOptions } from '../options.js';
 import type { LinkPlatform } from './batch-link.js';
 
 const resolved = Promise.resolve();
@@ -10,16 +11,7 @@ export const nodeLinkPlatform: LinkPlatform = {
   afterTurn: (callback) => void resolved.then(() => process.nextTick(callback)),
 };
 
-/**
- * Returns the settings of a WebSocket. Compression would let the other end control memory use. Browsers and proxies split
- * messages, but each fragment and each socket read costs extra memory, so their numbers are limited.
- */
+/** Returns the settings of a WebSocket. A closed one waits half a second for the other end's close frame. */
 export function linkSocketOptions(messageBytesMax: number) {
-  return {
-    perMessageDeflate: false,
-    maxPayload: messageBytesMax,
-    maxFragments: Math.ceil(messageBytesMax / 1024) + 16,
-    maxBufferedChunks: Math.ceil(messageBytesMax / 256) + 256,
-    closeTimeout: 500,
-  };
+  return { closeTimeout: 500, ...socketOptions({ frameBytesMax: messageBytesMax }) };
 }

@@ -157,8 +157,7 @@ export function parseServerOptions<Identity extends ClientIdentity>(
     keepsMessages: true,
     // Browsers send cookies.
     headerBytesMax: 16 * 1024,
-    // Answers to pings could be queued without limit.
-    socketOptions: { ...linkSocketOptions(limits.messageBytesMax), autoPong: false },
+    socketOptions: linkSocketOptions(limits.messageBytesMax),
   };
 }
 
