@@ -1,0 +1,70 @@
+/** The client's end of one WebSocket, from the call of `credentials` until the connection ends. */
+import { platform } from '#client-platform';
+import { describeThrown } from '@synod/core/toolkit';
+import { printable } from '../calls/printable.js';
+import { startHeartbeat } from '../heartbeat.js';
+import type { BatchLink } from '../link/batch-link.js';
+import { closeCode, readWelcome, writeHello } from '../link/link-handshake.js';
+import type { ClientSettings } from './client-options.js';
+import type { ClientSocket } from './client-socket.js';
+
+/** The client, as a connection sees it. */
+export interface ConnectionListener {
+  /** The server has accepted the client, and the link is open. */
+  onUp(id: string): void;
+  /** The server is about to close, and accepts no new calls. May be called more than once. */
+  onDraining(): void;
+  /** The connection or the attempt has ended. Called once. */
+  onEnded(reason: string, isRefused: boolean): void;
+}
+
+/** Connects to the server, and opens `link` if that succeeds. Returns a function that ends the connection. */
+export function connect(
+  { url, limits, clock, callbacks, credentials }: ClientSettings,
+  link: BatchLink,
+  listener: ConnectionListener,
+): (reason: string) => void {
+  let socket: ClientSocket | undefined;
+  let messages = 0;
+  let isEnded = false;
+  const end = (reason: string, code?: number): void => {
+    if (isEnded) return;
+    isEnded = true;
+    stopTimer();
+    socket?.close(closeCode.closing);
+    listener.onEnded(printable(reason) || 'the connection to the server failed', code === closeCode.refused);
+  };
+  let stopTimer = clock.after(limits.handshakeTimeoutMs, () => end('the handshake timed out'));
+  const onMessage = (message: Uint8Array): void => {
+    if (isEnded || socket === undefined) return;
+    try {
+      if (messages++ > 0) {
+        link.receive(message);
+        if (link.exchange.isPeerDraining) listener.onDraining();
+        return;
+      }
+      const welcome = readWelcome(message);
+      stopTimer();
+      stopTimer = startHeartbeat(clock, welcome.heartbeatMs, welcome.heartbeatMs, {
+        bytesReceived: () => messages,
+        // The socket answers the server's pings by itself.
+        beat() {},
+        onSilence: () => end('the server is silent'),
+      }).stop;
+      link.open(socket, welcome.limits);
+      listener.onUp(welcome.id);
+    } catch (error) {
+      end(describeThrown(error));
+    }
+  };
+  credentials()
+    .then((text) => {
+      const onOpen = () => socket?.send(writeHello({ limits, credentials: text }), () => {});
+      if (!isEnded) socket = platform.dial(url, { onOpen, onMessage, onClose: end }, limits.messageBytesMax);
+    })
+    .catch((error: unknown) => {
+      callbacks.guard.report('credentials', error);
+      end(describeThrown(error));
+    });
+  return end;
+}

@@ -1,0 +1,17 @@
+/** What the server and the client use of Node.js and `ws`. */
+import { socketOptions } from '../options.js';
+import type { LinkPlatform } from './batch-link.js';
+
+const resolved = Promise.resolve();
+
+/** Memory and scheduling on Node.js. */
+export const nodeLinkPlatform: LinkPlatform = {
+  allocate: (length) => Buffer.allocUnsafe(length),
+  // A tick that a promise callback requests runs after all other promise callbacks.
+  afterTurn: (callback) => void resolved.then(() => process.nextTick(callback)),
+};
+
+/** Returns the settings of a WebSocket. A closed one waits half a second for the other end's close frame. */
+export function linkSocketOptions(messageBytesMax: number) {
+  return { closeTimeout: 500, ...socketOptions({ frameBytesMax: messageBytesMax }) };
+}
