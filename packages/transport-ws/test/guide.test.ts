@@ -1,7 +1,9 @@
 /** Compares the table of limits in the guide with the code. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { defaultTransportLimits } from '../src/index.js';
+import { defaultClientLimits } from '../src/client.js';
+import { defaultServerLimits, defaultTransportLimits } from '../src/index.js';
+import { defaultHandshakeRateLimits } from '../src/listener/listener-limits.js';
 
 it('the guide lists every limit with its default', () => {
   const guide = readFileSync(new URL('../../../docs/guide/transport.md', import.meta.url), 'utf8');
@@ -10,4 +12,12 @@ it('the guide lists every limit with its default', () => {
     Number(value),
   ]);
   expect(Object.fromEntries(listed)).toEqual(defaultTransportLimits);
+});
+
+it('the guide to clients lists the limits of server and client with their defaults', () => {
+  const guide = readFileSync(new URL('../../../docs/guide/transport-clients.md', import.meta.url), 'utf8');
+  const rows = [...guide.matchAll(/^\| `(\w+)` \| (\d+) \| (\d*) ?\|/gm)].filter(([, name]) => name !== 'heartbeatMs');
+  const column = (at: number) => Object.fromEntries(rows.flatMap((row) => (row[at] ? [[row[1], Number(row[at])]] : [])));
+  expect({ ...defaultHandshakeRateLimits, ...column(2) }).toEqual(defaultServerLimits);
+  expect(column(3)).toEqual(defaultClientLimits);
 });

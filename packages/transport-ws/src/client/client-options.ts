@@ -41,7 +41,7 @@ export type ClientEvent =
 
 /** Options of {@link createWebSocketClient}. */
 export interface WebSocketClientOptions {
-  /** The server's address, such as `wss://example.com/calls`. In a browser, a path means the page's own server. */
+  /** The server's address, such as `wss://example.com/calls`. In a browser, a path means the page's own server. Required. */
   readonly url: string;
   /**
    * What the server's `authenticate` receives, such as a token: at most 8 KiB of UTF-8. A function is called for each

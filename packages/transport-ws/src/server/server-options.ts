@@ -79,11 +79,11 @@ export type ServerEvent =
 
 /** Options of {@link createWebSocketServer}. */
 export interface WebSocketServerOptions<Identity extends ClientIdentity> {
-  /** A port on `127.0.0.1`, an address, or a path on the application's HTTP or HTTPS server. */
+  /** A port on `127.0.0.1`, an address, or a path on the application's HTTP or HTTPS server. Required. */
   readonly listen: number | ListenOptions | SharedServerOptions;
   /**
    * Decides who a client is, once for each connection. If it returns `undefined`, the client is refused and stops
-   * reconnecting. If it throws, the client tries again later.
+   * reconnecting. If it throws, the client tries again later. Required.
    */
   readonly authenticate: (
     request: AuthenticationRequest,
