@@ -184,6 +184,7 @@ describe('close', () => {
 
 it.each([
   [{ url: 'ws://example.com', credentials: 'token' }, /unencrypted/],
+  [{ url: 'ws://127.0.0.1.example.com', credentials: () => 'token' }, /unencrypted/],
   [{ url: 'wss://user:secret@example.com' }, /^url must have the form/],
   [{ url: '/calls' }, /^url must have the form/],
   [{ url: 'wss://example.com', credentials: 'é'.repeat(4097) }, /at most 8192 bytes/],

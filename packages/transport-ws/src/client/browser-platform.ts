@@ -1,4 +1,6 @@
 /** The socket of a client in a browser, or on another platform with the standard `WebSocket`. */
+import { CallbackGuard } from '@synod/core/toolkit';
+import type { IncomingCall } from '../calls/call-handler.js';
 import type { ClientPlatform } from './client-socket.js';
 
 // This package is compiled without the type definitions of the DOM.
@@ -25,6 +27,21 @@ export const platform: ClientPlatform = {
   allocate: (length) => new Uint8Array(length),
   // A timer would collect more items, but browsers delay the timers of hidden pages.
   afterTurn: (callback) => queueMicrotask(callback),
+  // An exception cannot end a page, so it needs only to be shown, and the listeners of signals need no guard.
+  callbacksOf(onEvent) {
+    const guard = new CallbackGuard(({ error }) => console.error(error));
+    const callbacks = {
+      guard,
+      createController: () => new AbortController(),
+      onEvent: (event: Parameters<NonNullable<typeof onEvent>>[0]) => void guard.run('onEvent', () => onEvent?.(event)),
+      handlerFailed({ from, method }: IncomingCall, error: unknown) {
+        if (onEvent === undefined) console.error(error);
+        else callbacks.onEvent({ type: 'handlerFailed', peer: from, method, error });
+      },
+    };
+    return callbacks;
+  },
+  warn: (message) => console.warn(message),
   dial(url, { onOpen, onMessage, onClose }) {
     const socket = new WebSocket(url);
     socket.binaryType = 'arraybuffer';

@@ -1,17 +1,19 @@
 /** Options and events of a client, their defaults and their validation. */
 import { encodeUtf8, InvalidArgumentError } from '@synod/core';
 import {
-  isLoopback,
+  parseFunction,
   type Optional,
   parseInteger,
   parseKnown,
   timerDelayMsMax,
 } from '@synod/core/toolkit';
+import { platform } from '#client-platform';
 import { Backoff } from '../backoff.js';
-import { type CallbackEvent, Callbacks, platformClock } from '../callbacks.js';
+import { type CallbackEvent, platformClock } from '../callbacks.js';
 import type { ExchangeSettings } from '../calls/exchange-link.js';
 import { credentialsBytesMax } from '../link/link-handshake.js';
 import { parseLinkLimits } from '../link/link-limits.js';
+import type { ClientCallbacks } from './client-socket.js';
 
 /** Limits of a client. Each is an integer from 1 to 2^31 - 1. The server's own limits apply to what the client sends. */
 export interface ClientLimits {
@@ -68,7 +70,7 @@ export interface WebSocketClientOptions {
 export interface ClientSettings extends ExchangeSettings {
   readonly url: string;
   readonly limits: ClientLimits;
-  readonly callbacks: Callbacks<ClientEvent>;
+  readonly callbacks: ClientCallbacks<ClientEvent>;
   readonly hasListener: boolean;
   /** `undefined` if the client does not reconnect. */
   readonly backoff: Backoff | undefined;
@@ -85,6 +87,9 @@ export const defaultClientLimits: ClientLimits = {
   handshakeTimeoutMs: 10_000,
 };
 
+/** Matches a host name that `URL` has normalized. */
+const loopbackHost = /^(localhost|127(\.\d+){3}|\[::1\])$/;
+
 const optionNames = ['url', 'credentials', 'insecureAllowPlainCredentials', 'reconnect', 'limits', 'onEvent'];
 
 /**
@@ -96,7 +101,7 @@ export function parseClientOptions(options: WebSocketClientOptions): ClientSetti
   const { credentials = '', reconnect = {}, limits = {}, onEvent } = parseKnown(options, 'options', optionNames);
   const { href, protocol, hostname } = parseUrl(options.url);
   if (typeof credentials !== 'function') parseCredentials(credentials);
-  const isPlain = protocol === 'ws:' && !isLoopback(hostname.replace(/[[\]]/g, ''));
+  const isPlain = protocol === 'ws:' && !loopbackHost.test(hostname);
   if (credentials !== '' && isPlain && options.insecureAllowPlainCredentials !== true)
     throw new InvalidArgumentError(
       `credentials would reach ${hostname} unencrypted: use wss://, or set insecureAllowPlainCredentials`,
@@ -107,7 +112,7 @@ export function parseClientOptions(options: WebSocketClientOptions): ClientSetti
     clock: platformClock,
     limits: parseLinkLimits(limits, defaultClientLimits),
     handlers: new Map(),
-    callbacks: new Callbacks(onEvent),
+    callbacks: platform.callbacksOf<ClientEvent>(onEvent && parseFunction(onEvent, 'onEvent')),
     hasListener: onEvent !== undefined,
     keepsMessages: true,
     backoff: reconnect === false ? undefined : parseBackoff(reconnect),

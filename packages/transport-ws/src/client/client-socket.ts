@@ -1,4 +1,6 @@
 /** The WebSocket of a client. `#client-platform` in package.json selects the implementation for Node.js or browsers. */
+import type { CallbackEvent } from '../callbacks.js';
+import type { ExchangeSettings } from '../calls/exchange-link.js';
 import type { LinkPlatform, LinkSocket } from '../link/batch-link.js';
 
 /** Receives the events of a socket. */
@@ -14,7 +16,12 @@ export interface ClientSocket extends LinkSocket {
   close(code: number): void;
 }
 
+/** Calls the user's code, so that its exceptions cannot reach the client. */
+export type ClientCallbacks<Event> = ExchangeSettings['callbacks'] & { onEvent(event: Event): void };
+
 /** What a client needs from its platform. */
 export interface ClientPlatform extends LinkPlatform {
+  callbacksOf<Event>(onEvent: ((event: Event | CallbackEvent) => void) | undefined): ClientCallbacks<Event>;
+  warn(message: string): void;
   dial(url: string, listener: SocketListener, messageBytesMax: number): ClientSocket;
 }

@@ -2,7 +2,7 @@
 import { platform } from '#client-platform';
 import { describeThrown } from '@synod/core/toolkit';
 import { printable } from '../calls/printable.js';
-import { startHeartbeat } from '../heartbeat.js';
+import { silentPeriodsMax } from '../heartbeat.js';
 import type { BatchLink } from '../link/batch-link.js';
 import { closeCode, readWelcome, writeHello } from '../link/link-handshake.js';
 import type { ClientSettings } from './client-options.js';
@@ -25,7 +25,8 @@ export function connect(
   listener: ConnectionListener,
 ): (reason: string) => void {
   let socket: ClientSocket | undefined;
-  let messages = 0;
+  let isUp = false;
+  let silentPeriods = 0;
   let isEnded = false;
   const end = (reason: string, code?: number): void => {
     if (isEnded) return;
@@ -35,22 +36,25 @@ export function connect(
     listener.onEnded(printable(reason) || 'the connection to the server failed', code === closeCode.refused);
   };
   let stopTimer = clock.after(limits.handshakeTimeoutMs, () => end('the handshake timed out'));
+  // The client sends no heartbeats: its socket answers the server's pings. It counts periods, not milliseconds, so that a
+  // pause of its own does not look like the server's silence.
+  const watch = (periodMs: number): void => {
+    if (silentPeriods++ > silentPeriodsMax) end('the server is silent');
+    else stopTimer = clock.after(periodMs, () => watch(periodMs));
+  };
   const onMessage = (message: Uint8Array): void => {
     if (isEnded || socket === undefined) return;
     try {
-      if (messages++ > 0) {
+      silentPeriods = 0;
+      if (isUp) {
         link.receive(message);
         if (link.exchange.isPeerDraining) listener.onDraining();
         return;
       }
       const welcome = readWelcome(message);
       stopTimer();
-      stopTimer = startHeartbeat(clock, welcome.heartbeatMs, welcome.heartbeatMs, {
-        bytesReceived: () => messages,
-        // The socket answers the server's pings by itself.
-        beat() {},
-        onSilence: () => end('the server is silent'),
-      }).stop;
+      isUp = true;
+      watch(welcome.heartbeatMs);
       link.open(socket, welcome.limits);
       listener.onUp(welcome.id);
     } catch (error) {

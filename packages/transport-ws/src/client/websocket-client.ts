@@ -1,7 +1,7 @@
 /** A client: connects to one server, and connects again whenever the connection ends. */
 import { platform } from '#client-platform';
 import { InvalidArgumentError, SynodError } from '@synod/core';
-import { type Deferred, deferred, emitWarning } from '@synod/core/toolkit';
+import { type Deferred, deferred } from '@synod/core/toolkit';
 import type { Exchange } from '../calls/exchange.js';
 import { definiteFailure, ExchangeError, indefiniteFailure } from '../calls/exchange-error.js';
 import type { Failure } from '../calls/exchange-items.js';
@@ -165,7 +165,7 @@ class Client implements WebSocketClient {
     if (isRefused) callbacks.onEvent({ type: 'refused', reason });
     if (delayMs !== undefined) callbacks.onEvent({ type: 'retrying', reason, delayMs });
     if (!hasListener && !isClosed && (isRefused || ++this.#failures === silentFailuresMax))
-      emitWarning(`a WebSocket client cannot connect: ${reason}`, { type: 'SynodTransportWarning' });
+      platform.warn(`a WebSocket client cannot connect: ${reason}`);
   }
 
   /** Fails `start`, the calls that wait for a connection, and later calls. */
