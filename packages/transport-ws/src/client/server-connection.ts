@@ -39,7 +39,7 @@ export function connect(
   // The client sends no heartbeats: its socket answers the server's pings. It counts periods, not milliseconds, so that a
   // pause of its own does not look like the server's silence.
   const watch = (periodMs: number): void => {
-    if (silentPeriods++ > silentPeriodsMax) end('the server is silent');
+    if (silentPeriods++ >= silentPeriodsMax) end('the server is silent');
     else stopTimer = clock.after(periodMs, () => watch(periodMs));
   };
   const onMessage = (message: Uint8Array): void => {
