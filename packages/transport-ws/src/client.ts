@@ -9,7 +9,7 @@ export { CallRefusedError } from '@synod/core';
 export type { IncomingCall } from './calls/call-handler.js';
 export type * from './calls/call-types.js';
 export { CallFailedError, ExchangeError } from './calls/exchange-error.js';
-export { typedCalls } from './calls/typed-calls.js';
+export { typedClientCalls as typedCalls } from './calls/typed-calls.js';
 export { withSchema } from './calls/typed-handlers.js';
 export type { CallOptions } from './calls/call-arguments.js';
 export {

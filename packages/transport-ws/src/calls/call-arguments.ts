@@ -8,9 +8,8 @@ import {
   parseTimeout,
   timerDelayMsMax,
 } from '@synod/core/toolkit';
-import type { CallHandler } from './call-handler.js';
 import { methodNameBytesMax } from './exchange-items.js';
-import type { ExchangeSettings, TypedHandler } from './exchange-link.js';
+import type { ExchangeSettings, Handler } from './exchange-link.js';
 
 /** Timeout and abort signal of a call. */
 export interface CallOptions {
@@ -67,11 +66,7 @@ export function checkMethodName(name: string): void {
  *
  * @throws InvalidArgumentError when the name is invalid or already has a handler.
  */
-export function addHandler(
-  { handlers }: ExchangeSettings,
-  method: string,
-  handler: CallHandler | TypedHandler,
-): void {
+export function addHandler({ handlers }: ExchangeSettings, method: string, handler: Handler): void {
   checkMethodName(method);
   if (handlers.has(method))
     throw new InvalidArgumentError(`${JSON.stringify(method)} already has a handler: remove it first`);

@@ -53,9 +53,11 @@ export interface CallLimits extends PeerCallLimits {
   readonly depthMax?: number;
 }
 
-/** A method of `typedCalls`, as its connection runs it. */
-export interface TypedHandler {
-  /** Runs the method and sends its answer. Returns a promise unless that has happened already. */
+/** A method, as its connection runs it. */
+export interface Handler {
+  /** Whether it may answer with a stream. */
+  readonly hasStreams: boolean;
+  /** Runs the method in its turn, and sends its answer. Returns a promise unless that has happened already. */
   serve(call: ServedCall): Promise<void> | undefined;
 }
 
@@ -68,7 +70,7 @@ export interface ExchangeSettings {
   /** The limits. */
   readonly limits: CallLimits;
   /** Handlers by method name. A map and not an object, because `__proto__` is a valid name. */
-  readonly handlers: Map<string, CallHandler | TypedHandler>;
+  readonly handlers: Map<string, Handler>;
   /** Reports the failures of the user's code. */
   readonly callbacks: {
     readonly guard: CallbackGuard;

@@ -1,6 +1,5 @@
 /** The data of a call, an answer or an item of a stream, on its way to the send queue. */
 import type { ByteWriter } from '@synod/core';
-import { isBytes } from '@synod/core/toolkit';
 
 /** Bytes, or their parts in order. The parts may be the user's own arrays, so that those are copied only once. */
 export type Payload = Uint8Array | readonly Uint8Array[];
@@ -10,12 +9,12 @@ export const nothing = new Uint8Array(0);
 
 /** Returns the length of a payload, in bytes. */
 export function payloadBytes(payload: Payload): number {
-  return isBytes(payload) ? payload.length : payload.reduce((sum, part) => sum + part.length, 0);
+  return ArrayBuffer.isView(payload) ? payload.length : payload.reduce((sum, part) => sum + part.length, 0);
 }
 
 /** Appends the bytes of a payload. */
 export function writePayload(writer: ByteWriter, payload: Payload): void {
-  if (isBytes(payload)) writer.raw(payload);
+  if (ArrayBuffer.isView(payload)) writer.raw(payload);
   else for (const part of payload) writer.raw(part);
 }
 
@@ -23,7 +22,7 @@ export function writePayload(writer: ByteWriter, payload: Payload): void {
 export function copyPayload(payload: Payload): Uint8Array<ArrayBuffer> {
   const copy = new Uint8Array(payloadBytes(payload));
   let offset = 0;
-  for (const part of isBytes(payload) ? [payload] : payload) {
+  for (const part of ArrayBuffer.isView(payload) ? [payload] : payload) {
     copy.set(part, offset);
     offset += part.length;
   }

@@ -237,7 +237,7 @@ export class ServedCall implements IncomingCall {
     if (result === 'too-large')
       throw this.mistake(
         'TOO_LARGE',
-        'the answer does not fit into one frame: return less data, or raise frameBytesMax',
+        'the answer does not fit into one message: return less data, or raise the size limit',
       );
   }
 

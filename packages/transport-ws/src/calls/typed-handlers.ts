@@ -13,7 +13,7 @@ import type { Method, RemoteMethod } from './call-types.js';
 import { decodeValue, encodeValue, type ValueSettings } from './call-values.js';
 import { indefiniteFailure } from './exchange-error.js';
 import type { Failure } from './exchange-items.js';
-import type { ExchangeSettings, TypedHandler } from './exchange-link.js';
+import type { ExchangeSettings, Handler } from './exchange-link.js';
 import { copyPayload, type Payload } from './payload.js';
 import { type ServedCall, startAfter } from './served-call.js';
 import { produce } from './stream-producer.js';
@@ -66,7 +66,7 @@ export function handlerOf(
   method: Method,
   methods: unknown,
   settings: ExchangeSettings,
-): TypedHandler {
+): Handler {
   const encode = (result: unknown): Payload => encodeResult(name, result);
   const answer = (call: ServedCall, result: unknown): Promise<void> | undefined => {
     if (!isAsyncIterable(result)) {
@@ -77,11 +77,11 @@ export function handlerOf(
     settings.callbacks.guard.run(name, () => result[Symbol.asyncIterator]().return?.());
     throw call.mistake('HANDLER_FAILED', `${name} answers with a stream: use call.stream`);
   };
-  return { serve: runnerOf(method, methods, settings, answer) as TypedHandler['serve'] };
+  return { hasStreams: true, serve: runnerOf(method, methods, settings, answer) as Handler['serve'] };
 }
 
 /** Returns a method as a handler for bytes. */
-export function bytesHandlerOf(name: string, method: Method, methods: unknown): CallHandler {
+export function callHandlerOf(name: string, method: Method, methods: unknown): CallHandler {
   const answer = (_: IncomingCall, result: unknown) => copyPayload(encodeResult(name, result));
   return runnerOf(method, methods, { limits: {} }, answer) as CallHandler;
 }
