@@ -6,6 +6,11 @@ it.each([
   ['ERR_HTTP2_INVALID_SESSION', true],
   ['ERR_HTTP2_STREAM_ERROR', true],
   ['ERR_HTTP2_INVALID_HEADER_VALUE', false],
+  ['INVALID_PURPOSE', true],
+  ['PATH_LENGTH_EXCEEDED', true],
+  ['ERROR_IN_CERT_NOT_AFTER_FIELD', true],
+  ['UNSPECIFIED', true],
+  ['INVALID_CALL', false],
 ])('%s counts against the server: %s', (code, counts) => {
   expect(isServerFault({ code })).toBe(counts);
 });
@@ -33,3 +38,12 @@ it.each([
 ])('a request may have been sent after an error with %s', (_, cause) => {
   expect(wasNeverSent(new TypeError('fetch failed', { cause }), 'http://10.0.0.1')).toBe(false);
 });
+
+it.each(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EACCES'])(
+  'a refusal counts although another address gave %s',
+  (code) => {
+    const errors = [code, 'ECONNREFUSED'].map((each) => ({ code: each, syscall: 'connect' }));
+    const error = new TypeError('fetch failed', { cause: new AggregateError(errors) });
+    expect([isServerFault(error), wasNeverSent(error, 'http://service')]).toEqual([true, true]);
+  },
+);

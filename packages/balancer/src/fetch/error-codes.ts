@@ -25,9 +25,12 @@ const connectionCodes = new Set([
   // Undici uses this code when a server resets an HTTP/2 stream.
   'UND_ERR_INFO',
 ]);
-/** Codes for a response that is not HTTP, a failed TLS handshake, or an invalid certificate. */
+/** Codes for a response that is not HTTP, or a failed TLS handshake. */
 const protocolCodes =
-  /^(HPE_|ERR_SSL_|ERR_HTTP2_(STREAM_|SESSION_|GOAWAY_|ERROR|INVALID_SESSION)|ERR_TLS_CERT_ALTNAME_INVALID|CERT_|CRL_|UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|HOSTNAME_MISMATCH|INVALID_CA)/;
+  /^(HPE_|ERR_SSL_|ERR_HTTP2_(STREAM_|SESSION_|GOAWAY_|ERROR|INVALID_SESSION)|ERR_TLS_(CERT_ALTNAME_|DH_PARAM_SIZE|HANDSHAKE_TIMEOUT))/;
+/** The X.509 error codes of Node.js. It gives `UNSPECIFIED` to every refusal of OpenSSL that it has no name for. */
+const certificateCodes =
+  /^(CERT_|CRL_|UNABLE_TO_|ERROR_IN_C|SELF_SIGNED_|DEPTH_ZERO_|HOSTNAME_MISMATCH|INVALID_(CA|PURPOSE)$|PATH_LENGTH_EXCEEDED|UNSPECIFIED$)/;
 /** Codes for a server that refuses the certificate of this client. */
 const clientCertificateCodes = /ALERT_.*(CERTIFICATE|UNKNOWN_CA)/;
 
@@ -48,8 +51,9 @@ const connectCodes = new Set([
  */
 export function isServerFault(error: unknown): boolean {
   if (isParserError(error)) return true;
-  return someCause(error, ({ code }) => {
-    if (connectionCodes.has(code)) return true;
+  // An address that this machine cannot use, such as one of IPv6, does not excuse the failure of another address.
+  return someCause(error, 'some', ({ code }) => {
+    if (connectionCodes.has(code) || certificateCodes.test(code)) return true;
     return protocolCodes.test(code) && !clientCertificateCodes.test(code);
   });
 }
@@ -63,19 +67,19 @@ export function isServerFault(error: unknown): boolean {
  */
 export function wasNeverSent(error: unknown, origin: string): boolean {
   if (isBlockedPort(error)) return true;
-  return someCause(error, (cause) => {
+  return someCause(error, 'every', (cause) => {
     if (namesAnotherHost(cause, origin)) return false;
     const { code, syscall, message } = cause;
     // If the failed system call is `read` or `write`, the connection was already open and may have carried the request.
     // node-fetch names the call only in its message, as in "read ECONNREFUSED".
     const call = syscall ?? /(read|write) E/.exec(String(message))?.[1];
-    return connectCodes.has(code) && call !== 'read' && call !== 'write';
+    return call === 'connect' || (connectCodes.has(code) && call !== 'read' && call !== 'write');
   });
 }
 
 /** Returns whether an error is about another host or port than that of a server, such as a token service. */
 export function isAboutAnotherHost(error: unknown, origin: string): boolean {
-  return someCause(error, (cause) => namesAnotherHost(cause, origin));
+  return someCause(error, 'every', (cause) => namesAnotherHost(cause, origin));
 }
 
 function namesAnotherHost(error: CodedError, origin: string): boolean {
@@ -103,13 +107,17 @@ interface CodedError {
 
 /**
  * Returns whether an error or one of its causes matches. An `AggregateError` has one error for each address of a host
- * name; all of them must match.
+ * name; `addresses` says how many of them must match.
  */
-function someCause(error: unknown, matches: (error: CodedError) => boolean): boolean {
+function someCause(
+  error: unknown,
+  addresses: 'some' | 'every',
+  matches: (error: CodedError) => boolean,
+): boolean {
   let at = error;
   for (let depth = 0; depth < 5 && typeof at === 'object' && at !== null; depth++) {
     if (at instanceof AggregateError && at.errors.length > 0)
-      return at.errors.every((each) => someCause(each, matches));
+      return at.errors[addresses]((each) => someCause(each, addresses, matches));
     if ('code' in at && typeof at.code === 'string' && matches(at as CodedError)) return true;
     at = 'cause' in at ? at.cause : undefined;
   }

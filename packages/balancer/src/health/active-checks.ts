@@ -3,6 +3,7 @@
  * checks and supplies the time.
  */
 import type { Random } from '@synod/core';
+import { Timetable } from '@synod/core/memory';
 import {
   MonotonicClock,
   parseArray,
@@ -33,6 +34,7 @@ export interface ActiveChecksOptions {
 export const activeChecksNames = ['random', 'intervalMs', 'jitterShare', 'failuresToFall', 'successesToRise'];
 
 interface Checked {
+  readonly id: string;
   dueMs: number;
   /** Whether a check is in flight. */
   isInProgress: boolean;
@@ -62,6 +64,8 @@ interface Checked {
 export class ActiveChecks {
   readonly #settings: Resolved<ActiveChecksOptions>;
   readonly #endpoints = new Map<string, Checked>();
+  /** The endpoints that have no check in flight. */
+  #waiting = new Timetable<Checked>();
   readonly #clock = new MonotonicClock();
 
   /** @throws InvalidArgumentError that names the first option that is out of range. */
@@ -81,29 +85,29 @@ export class ActiveChecks {
     for (const id of this.#endpoints.keys()) if (!wanted.has(id)) this.#endpoints.delete(id);
     for (const id of wanted) {
       if (!this.#endpoints.has(id))
-        this.#endpoints.set(id, { dueMs, isInProgress: false, isHealthy: true, contraryResults: 0 });
+        this.#endpoints.set(id, { id, dueMs, isInProgress: false, isHealthy: true, contraryResults: 0 });
     }
+    this.#waiting = new Timetable();
+    for (const checked of this.#endpoints.values())
+      if (!checked.isInProgress) this.#waiting.put(checked.dueMs, checked);
   }
 
   /** Returns the endpoints to check now. An endpoint is not returned again until {@link answered} is called for it. */
   due(nowMs: number): readonly string[] {
     const steadyMs = this.#clock.lenientAt(nowMs);
     const due: string[] = [];
-    for (const [id, checked] of this.#endpoints) {
-      if (checked.isInProgress || checked.dueMs > steadyMs) continue;
+    while (this.#waiting.nextAt <= steadyMs) {
+      const checked = this.#waiting.take();
+      if (checked === undefined) break;
       checked.isInProgress = true;
-      due.push(id);
+      due.push(checked.id);
     }
     return due;
   }
 
   /** Time of the next check, in milliseconds; `undefined` while none is scheduled. */
   get nextDueMs(): number | undefined {
-    let next: number | undefined;
-    for (const { dueMs, isInProgress } of this.#endpoints.values()) {
-      if (!isInProgress && (next === undefined || dueMs < next)) next = dueMs;
-    }
-    return next === undefined ? undefined : this.#clock.readingAt(next);
+    return this.#waiting.size === 0 ? undefined : this.#clock.readingAt(this.#waiting.nextAt);
   }
 
   /**
@@ -121,6 +125,7 @@ export class ActiveChecks {
     const { random, intervalMs, jitterShare, failuresToFall, successesToRise } = this.#settings;
     checked.isInProgress = false;
     checked.dueMs = steadyMs + intervalMs * (1 + jitterShare * (2 * random.float() - 1));
+    this.#waiting.put(checked.dueMs, checked);
     if (good === checked.isHealthy) {
       checked.contraryResults = 0;
       return undefined;
