@@ -99,8 +99,11 @@ async function openStreams(node: ProgramNode, login: Login, name: string, admin:
   return { streams: { ...streams, waiter }, held: held.key };
 }
 
-it.each(withdrawals)('%s ends each kind of stream on each node', async (_, role, change, body) => {
-  const { network, nodes, leader, call, logIn, cutOff } = await cluster('raft', role);
+const engines = ['raft', 'paxos'] as const;
+const crossed = engines.flatMap((engine) => withdrawals.map((row) => [engine, ...row] as const));
+
+it.each(crossed)('%s: %s ends each kind of stream on each node', async (engine, _, role, change, body) => {
+  const { network, nodes, leader, call, logIn, cutOff } = await cluster(engine, role);
   const isEnabling = change === 'enable';
   const lease = (await call('lease/grant', { TTL: 600 })).ID;
   const elected = (await call('election/campaign', { name: btoa('election'), lease })).leader;
@@ -183,7 +186,7 @@ it('a stream outlasts the expiry of its token, but not a later withdrawal', asyn
   await expect.poll(() => watch.isClosed).toBe(true);
 });
 
-describe.each(['raft', 'paxos'] as const)('%s', (engine) => {
+describe.each(engines)('%s', (engine) => {
   it('`auth enable` needs every member, except one that has never started', async () => {
     const { network, nodes, leader, last, call, cutOff } = await cluster(engine);
     await leader.node.members.add('n4', 'ws://n4:1');
