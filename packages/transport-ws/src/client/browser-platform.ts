@@ -11,7 +11,7 @@ declare const WebSocket: new (
   readonly bufferedAmount: number;
   readonly readyState: number;
   onopen(): void;
-  onmessage(event: { readonly data: ArrayBuffer | string }): void;
+  onmessage(event: { readonly data: ArrayBuffer }): void;
   onclose(event: { readonly code: number; readonly reason: string }): void;
   send(message: Uint8Array): void;
   close(code: number): void;
@@ -46,8 +46,7 @@ export const platform: ClientPlatform = {
     const socket = new WebSocket(url);
     socket.binaryType = 'arraybuffer';
     socket.onopen = onOpen;
-    socket.onmessage = ({ data }) =>
-      typeof data === 'string' ? onClose('the server sent text') : onMessage(new Uint8Array(data));
+    socket.onmessage = ({ data }) => onMessage(new Uint8Array(data));
     socket.onclose = ({ code, reason }) => onClose(reason, code);
     return {
       send(message, onWritten) {

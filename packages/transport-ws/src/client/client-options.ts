@@ -1,12 +1,6 @@
 /** Options and events of a client, their defaults and their validation. */
 import { encodeUtf8, InvalidArgumentError } from '@synod/core';
-import {
-  parseFunction,
-  type Optional,
-  parseInteger,
-  parseKnown,
-  timerDelayMsMax,
-} from '@synod/core/toolkit';
+import { type Optional, parseFunction, parseKnown, parseTimeout } from '@synod/core/toolkit';
 import { platform } from '#client-platform';
 import { Backoff } from '../backoff.js';
 import { type CallbackEvent, platformClock } from '../callbacks.js';
@@ -138,9 +132,10 @@ function parseCredentials(credentials: string): string {
 }
 
 function parseBackoff(reconnect: Exclude<WebSocketClientOptions['reconnect'], false | undefined>): Backoff {
-  parseKnown(reconnect, 'reconnect', ['baseMs', 'delayMsMax']);
-  const { delayMsMax: given } = reconnect;
-  const delayMsMax = parseInteger(given ?? timerDelayMsMax, 'reconnect.delayMsMax', 1, timerDelayMsMax);
-  const baseMs = parseInteger(reconnect.baseMs ?? Math.min(250, delayMsMax), 'reconnect.baseMs', 1, delayMsMax);
-  return new Backoff(baseMs, given ?? Math.max(5000, baseMs), Math.random);
+  const { baseMs = 250, delayMsMax = 5000 } = parseKnown(reconnect, 'reconnect', ['baseMs', 'delayMsMax']);
+  return new Backoff(
+    parseTimeout(baseMs, 'reconnect.baseMs'),
+    parseTimeout(delayMsMax, 'reconnect.delayMsMax'),
+    Math.random,
+  );
 }

@@ -94,7 +94,7 @@ class Client implements WebSocketClient {
   }
 
   async #shutDown(drainMs: number): Promise<void> {
-    const reason = 'the client was closed';
+    const reason = 'the client is closed';
     this.#stop(definiteFailure('CLOSED', reason));
     this.#cancelRetry?.();
     const close = async ([link, end]: [BatchLink, (reason: string) => void]): Promise<void> => {

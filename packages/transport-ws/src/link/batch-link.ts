@@ -3,7 +3,7 @@
  * a varint length and a body. A message of more than {@link batchBytesMax} has only one item. Unlike the mesh, this link
  * has no lanes, checksums or send window, and holds no buffer while it is idle.
  */
-import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
+import { ByteReader, ByteWriter } from '@synod/core';
 import { type Deferred, deferred } from '@synod/core/toolkit';
 import { Exchange } from '../calls/exchange.js';
 import { type ExchangeItem, type Failure, itemTag, writeItemHead } from '../calls/exchange-items.js';
@@ -23,11 +23,12 @@ export interface LinkPlatform {
 export interface LinkSocket {
   /** Sends a message, and calls `onWritten` later, when it no longer waits in this process. */
   send(message: Uint8Array, onWritten: () => void): void;
-  /** Called for each item that finds the send queue full. At an overflow of forced items, the connection must end. */
-  onFull?(isOverflow: boolean): void;
+  /** Called for each item that finds the send queue full. A forced item is queued all the same. */
+  onFull?(forcedBytes: number): void;
 }
 
-const batchBytesMax = 64 * 1024;
+/** Maximum size of a message with several items. */
+export const batchBytesMax = 64 * 1024;
 /** At this size the send queue is full. The item that fills it may have any size. */
 const queueBytesMax = 1024 * 1024;
 /** The tag and the length of an item take at most this many bytes. */
@@ -52,8 +53,6 @@ export class BatchLink implements ExchangeLink {
   #batch: ByteWriter | undefined;
   /** Number of messages that wait in the socket. */
   #writes = 0;
-  /** Bytes of the forced items since the queue last had room. */
-  #excessBytes = 0;
   #room: Deferred<boolean> | undefined;
 
   constructor(peer: string, identity: unknown, settings: ExchangeSettings, platform: LinkPlatform) {
@@ -83,12 +82,7 @@ export class BatchLink implements ExchangeLink {
   receive(message: Uint8Array): void {
     const reader = new ByteReader(message);
     while (reader.remaining > 0 && !this.isEnded) {
-      const tag = reader.u8();
-      const body = reader.bytes();
-      // Otherwise one message could block the process with a million items.
-      if (message.length > batchBytesMax && reader.remaining > 0)
-        throw new DecodeError('a long message has several items');
-      this.exchange.receive(tag, body);
+      this.exchange.receive(reader.u8(), reader.bytes());
     }
   }
 
@@ -100,11 +94,10 @@ export class BatchLink implements ExchangeLink {
     const bodyBytes = head.length + payloadBytes(payload);
     const bytes = bodyBytes + prefixBytesMax;
     if (bytes > this.#messageBytesMax) return 'too-large';
-    if (this.isFull && bound === 'bounded') {
-      socket.onFull?.(false);
-      return 'lane-full';
+    if (this.isFull) {
+      socket.onFull?.(bound === 'forced' ? bytes : 0);
+      if (bound === 'bounded') return 'lane-full';
     }
-    const isExcess = this.isFull;
     const earlier = this.#batch;
     const isAlone = bytes > batchBytesMax;
     const fits =
@@ -121,10 +114,6 @@ export class BatchLink implements ExchangeLink {
       if (earlier !== undefined) this.#sendBatch(earlier);
       if (isAlone) this.#send(writer.view());
       else if (this.#writes === 0) this.#platform.afterTurn(() => this.flush());
-    }
-    if (isExcess) {
-      this.#excessBytes += bytes;
-      socket.onFull?.(this.#excessBytes > queueBytesMax);
     }
     return 'queued';
   }
@@ -170,7 +159,6 @@ export class BatchLink implements ExchangeLink {
   }
 
   #announceRoom(hasRoom: boolean): void {
-    this.#excessBytes = 0;
     this.#room?.resolve(hasRoom);
     this.#room = undefined;
   }

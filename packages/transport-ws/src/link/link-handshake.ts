@@ -71,6 +71,7 @@ export function readHello(message: Uint8Array): Hello | undefined {
   if (reader.u8() !== helloMark) throw new DecodeError('the first message is not the hello of a client');
   if (reader.varint() > version || reader.varint() < version) return undefined;
   const limits = readLimits(reader);
+  if (limits.messageBytesMax < messageBytesMin) throw new DecodeError('the announced limits are too low');
   const credentials = decodeUtf8(reader.raw(reader.count(credentialsBytesMax, 'bytes of credentials')));
   return { limits, credentials };
 }
@@ -87,7 +88,7 @@ export function writeWelcome({ limits, heartbeatMs, id }: Welcome): Uint8Array {
  */
 export function readWelcome(message: Uint8Array): Welcome {
   const reader = new ByteReader(message);
-  if (reader.varint() !== version) throw new DecodeError('the url is not that of a createWebSocketServer');
+  if (reader.varint() !== version) throw new DecodeError('the url is not that of a server');
   return { limits: readLimits(reader), heartbeatMs: reader.varint(), id: reader.string() };
 }
 
@@ -103,10 +104,5 @@ function numbersOf({ messageBytesMax, callsOpenMax, callBytesMax }: LinkLimits):
 }
 
 function readLimits(reader: ByteReader): LinkLimits {
-  const messageBytesMax = reader.varint();
-  const callsOpenMax = reader.varint();
-  const callBytesMax = reader.varint();
-  if (messageBytesMax < messageBytesMin || callsOpenMax < 1 || callBytesMax < messageBytesMax)
-    throw new DecodeError('the announced limits are too low');
-  return { messageBytesMax, callsOpenMax, callBytesMax };
+  return { messageBytesMax: reader.varint(), callsOpenMax: reader.varint(), callBytesMax: reader.varint() };
 }

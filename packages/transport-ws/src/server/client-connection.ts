@@ -1,13 +1,13 @@
 /** The server's end of one WebSocket, from the client's hello until the socket is closed. */
 import type { Socket } from 'node:net';
-import { DecodeError } from '@synod/core';
+import { ByteReader, DecodeError } from '@synod/core';
 import { describeThrown } from '@synod/core/toolkit';
 import type { WebSocket } from 'ws';
 import { indefiniteFailure } from '../calls/exchange-error.js';
 import { printable } from '../calls/printable.js';
 import type { RemoteEnd } from '../connection/peer-socket.js';
 import { type HeartbeatCallbacks, startHeartbeat } from '../heartbeat.js';
-import { BatchLink, type LinkSocket } from '../link/batch-link.js';
+import { BatchLink, batchBytesMax, type LinkSocket } from '../link/batch-link.js';
 import {
   closeCode,
   type Hello,
@@ -33,6 +33,9 @@ export interface ConnectionHost {
 /** A close frame can hold a reason of this many bytes (RFC 6455 §5.5). */
 const closeReasonBytesMax = 123;
 
+/** Limit on the small answers, such as refusals, that are added to a full send queue. */
+const excessBytesMax = 1024 * 1024;
+
 /** A connection of a client. */
 export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferHolder {
   /** The client's address and port. */
@@ -50,6 +53,8 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
   #partialBytes = 0;
   #lastReadBytes = 0;
   #frames = 0;
+  /** Bytes that were added to the send queue since it became full. */
+  #excessBytes = 0;
   #stopHeartbeat: (() => void) | undefined;
   #unreadTimer: NodeJS.Timeout | undefined;
 
@@ -112,15 +117,17 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
       clearTimeout(this.#unreadTimer);
       this.#unreadTimer = undefined;
       onWritten();
+      if (this.link?.isFull === false) this.#excessBytes = 0;
       this.#watchQueue();
     });
     this.#watchQueue();
   }
 
-  onFull(isOverflow: boolean): void {
+  onFull(forcedBytes: number): void {
+    this.#excessBytes += forcedBytes;
     // The caller may be in the middle of changing the calls that the end of a connection changes too.
     queueMicrotask(() => {
-      if (isOverflow) this.end('the client sends requests but does not read the answers');
+      if (this.#excessBytes > excessBytesMax) this.end('the client sends requests but does not read the answers');
       else this.#host.budget.update(this);
     });
   }
@@ -177,6 +184,7 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
       if (this.link === undefined) return this.#onHandshake(message);
       // This forgets longer headers: only the rest of the last read can belong to the next message.
       this.#partialBytes = Math.min(this.#partialBytes, this.#lastReadBytes);
+      if (message.length > batchBytesMax) checkSingleItem(message);
       this.link.receive(message);
       this.#host.budget.update(this);
     } catch (error) {
@@ -193,4 +201,12 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
     if (hello !== undefined) onHello(hello);
     else this.end('client and server have no protocol version in common: upgrade the older', closeCode.refused);
   }
+}
+
+/** Without this check, one message could block the process with a million items. */
+function checkSingleItem(message: Uint8Array): void {
+  const reader = new ByteReader(message);
+  reader.u8();
+  reader.bytes();
+  if (reader.remaining > 0) throw new DecodeError('a long message has several items');
 }

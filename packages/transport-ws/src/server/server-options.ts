@@ -141,7 +141,7 @@ export function parseServerOptions<Identity extends ClientIdentity>(
   const { listen, origins = [], heartbeatMs = 15_000 } = options;
   const limits = parseLinkLimits(options.limits ?? {}, defaultServerLimits);
   parseInteger(limits.depthMax, 'limits.depthMax', 1, 500);
-  const callbacks = new Callbacks(options.onEvent);
+  const callbacks = new Callbacks<ServerEvent>(options.onEvent);
   return {
     id: 'the server',
     listen: parseListen(typeof listen === 'number' ? { port: listen } : listen),

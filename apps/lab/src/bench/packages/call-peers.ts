@@ -62,7 +62,8 @@ export async function connectBirpc(createBirpc: CreateBirpc, closed: AbortSignal
 /** Connects socket.io, without HTTP polling. */
 export async function connectSocketIo(closed: AbortSignal): Promise<Service> {
   const http = createServer().listen(0, '127.0.0.1');
-  const server = new Server(http).on('connection', (socket) => {
+  const server = new Server(http);
+  server.on('connection', (socket) => {
     socket.on('place', (input, answer) => answer(methods.place(input)));
     socket.on('bytes', (answer) => answer(methods.bytes()));
     socket.on('items', (count, answer) => {
