@@ -15,6 +15,8 @@ import type { LinkLimits } from './link-handshake.js';
 export interface LinkPlatform {
   /** Returns memory for a message. It need not be filled with zeros. */
   allocate(length: number): Uint8Array;
+  /** Takes back the memory of a message that has been written. */
+  release?(message: Uint8Array): void;
   /** Calls a function once the code that is running has had the chance to queue more items. */
   afterTurn(callback: () => void): void;
 }
@@ -148,10 +150,10 @@ export class BatchLink implements ExchangeLink {
   }
 
   #send(message: Uint8Array): void {
-    const { length } = message;
     this.#writes++;
     this.#socket?.send(message, () => {
-      this.queuedBytes -= length;
+      this.queuedBytes -= message.length;
+      this.#platform.release?.(message);
       // A batch grows while the socket is busy, because many short messages would take far more memory than their bytes.
       if (--this.#writes === 0) this.flush();
       if (!this.isFull) this.#announceRoom(true);
