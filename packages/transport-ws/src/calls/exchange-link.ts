@@ -74,6 +74,8 @@ export interface ExchangeSettings {
   /** Reports the failures of the user's code. */
   readonly callbacks: {
     readonly guard: CallbackGuard;
+    /** Creates the controller of a handler's signal. An exception in one of its listeners must not end the process. */
+    createController(): AbortController;
     handlerFailed(call: IncomingCall, error: unknown): void;
   };
   /** Whether the peer learns only of a `CallRefusedError` or `CallFailedError`, and nothing of other errors. */

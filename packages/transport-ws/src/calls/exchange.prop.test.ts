@@ -22,7 +22,11 @@ class End implements ExchangeLink {
     clock: this.clock,
     limits: { callsOpenMax: 3, callBytesMax: 1000, callTimeoutMs: 100 },
     handlers: new Map(),
-    callbacks: { guard: new CallbackGuard(() => {}), handlerFailed() {} },
+    callbacks: {
+      guard: new CallbackGuard(() => {}),
+      handlerFailed() {},
+      createController: () => new AbortController(),
+    },
   };
   readonly exchange = new Exchange(this, this.settings);
   readonly '~calls' = { role: 'client', settings: this.settings, exchangeWith: () => this.exchange } as const;

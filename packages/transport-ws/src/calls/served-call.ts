@@ -20,7 +20,6 @@ import {
   streamWindowBytes,
 } from './exchange-items.js';
 import type { ExchangeLink, ExchangeSettings, PushResult } from './exchange-link.js';
-import { createGuardedController } from './guarded-signal.js';
 import { copyPayload, nothing, ownBytes, type Payload, payloadBytes } from './payload.js';
 import type { StartOrder } from './start-order.js';
 
@@ -183,7 +182,7 @@ export class ServedCall implements IncomingCall {
   /** Created on first access, because most handlers never use it. */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
-      this.#controller = createGuardedController(this.#serving.settings.callbacks.guard);
+      this.#controller = this.#serving.settings.callbacks.createController();
       if (this.#failure !== undefined) this.#controller.abort(this.#reason(this.#failure));
     }
     return this.#controller.signal;

@@ -18,9 +18,15 @@ import { copyPayload, type Payload } from './payload.js';
 import { type ServedCall, startAfter } from './served-call.js';
 import { produce } from './stream-producer.js';
 
-/** The arguments of {@link withSchema}. */
+/** An input that a schema has accepted. */
+interface Valid<Output = unknown> {
+  readonly value: Output;
+}
+
+/** The parts of a method with a schema. */
 interface Validated {
-  readonly schema: Schema<unknown, unknown>;
+  /** Validates an input, and refuses the call if it is invalid. */
+  check(input: unknown, call: IncomingCall, hidesErrors: boolean | undefined): Valid | Promise<Valid>;
   readonly handler: RemoteMethod;
 }
 
@@ -56,7 +62,10 @@ export function withSchema<Input, Output, Result, Call extends IncomingCall = In
   parseFunction(handler, 'handler');
   const method = async (input: Input, call: Call): Promise<Awaited<Result>> =>
     await startAfter(validate(schema, input, call, SynodError, false), ({ value }) => handler(value, call));
-  partsOf.set(method, { schema, handler });
+  partsOf.set(method, {
+    handler,
+    check: (input, call, hidesErrors) => validate(schema, input, call, CallRefusedError, hidesErrors),
+  });
   return method;
 }
 
@@ -93,10 +102,10 @@ function runnerOf<Call extends IncomingCall>(
   settings: ValueSettings & Pick<ExchangeSettings, 'hidesErrors'>,
   answer: (call: Call, result: unknown) => unknown,
 ): (call: Call) => unknown {
-  const { schema, handler = method } = partsOf.get(method) ?? {};
+  const { check, handler = method } = partsOf.get(method) ?? {};
   return (call) => {
     const value = decodeInput(call, settings);
-    const input = schema ? validate(schema, value, call, CallRefusedError, settings.hidesErrors) : { value };
+    const input = check?.(value, call, settings.hidesErrors) ?? { value };
     return startAfter(input, (valid) => {
       const result = handler.call(methods, valid.value as never, call as never);
       if (!isThenable(result)) return answer(call, result);
@@ -121,7 +130,7 @@ function validate<Output>(
   call: IncomingCall,
   InputError: new (init: SynodErrorInit) => SynodError,
   hidesErrors: boolean | undefined,
-): { readonly value: Output } | Promise<{ readonly value: Output }> {
+): Valid<Output> | Promise<Valid<Output>> {
   const fail = (cause: unknown): never => {
     const reason = hidesErrors ? 'the schema has failed' : describeThrown(cause);
     throw new InputError({ cause, ...invalidInput(call.method, reason) });
