@@ -118,7 +118,8 @@ it('a page with a cookie makes calls, with dates, bytes and errors', async (test
 
 it('a page reads a stream, and ends its generator by leaving the loop', async (test) => {
   const { run, seen } = await openClient(test);
-  const read = "let next = 0; for await (const n of call.stream('count')) if (n !== next++ || n === 1e5) return next;";
+  const read =
+    "let next = 0; for await (const n of call.stream('count')) if (n !== next++ || n === 1e5) return next;";
   expect(await run(read)).toBe(100_001);
   await expect.poll(() => seen.generators).toBe(0);
 });
@@ -136,7 +137,9 @@ it('a page reconnects, and its next call waits for that', async (test) => {
   const { hub, run } = await openClient(test);
   await run("globalThis.items = call.stream('count')[Symbol.asyncIterator](); await items.next();");
   hub.disconnect('ada');
-  expect(await run('try { while (!(await items.next()).done); } catch ({ code }) { return code; }')).toBe('PEER_LOST');
+  expect(await run('try { while (!(await items.next()).done); } catch ({ code }) { return code; }')).toBe(
+    'PEER_LOST',
+  );
   expect(await run("return call('echo', 1)")).toEqual({ from: 'ada', value: 1 });
   expect(await run('return events')).toEqual(['up', 'down', 'retrying', 'up']);
 });

@@ -6,12 +6,12 @@
  */
 
 export { CallRefusedError } from '@synod/core';
+export type { CallOptions } from './calls/call-arguments.js';
 export type { IncomingCall } from './calls/call-handler.js';
 export type * from './calls/call-types.js';
 export { CallFailedError, ExchangeError } from './calls/exchange-error.js';
 export { typedClientCalls as typedCalls } from './calls/typed-calls.js';
 export { withSchema } from './calls/typed-handlers.js';
-export type { CallOptions } from './calls/call-arguments.js';
 export {
   type ClientEvent,
   type ClientLimits,

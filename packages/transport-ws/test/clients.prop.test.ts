@@ -40,7 +40,10 @@ it('after a cut, every call settles, no cut stream looks complete, and everythin
   const hub = await startWatchedServer();
   const proxy = await startProxy(hub.url);
   const ada = await startClient(proxy.url, { reconnect: { baseMs: 1, delayMsMax: 1 } });
-  const cut = fc.record({ direction: fc.constantFrom('fromClient', 'fromServer'), afterBytes: fc.nat(300_000) });
+  const cut = fc.record({
+    direction: fc.constantFrom('fromClient', 'fromServer'),
+    afterBytes: fc.nat(300_000),
+  });
   await fc.assert(
     fc.asyncProperty(fc.array(job, { minLength: 1 }), cut, async (jobs, { direction, afterBytes }) => {
       const hanging: Promise<unknown>[] = [];
@@ -56,13 +59,19 @@ it('after a cut, every call settles, no cut stream looks complete, and everythin
       };
       const run = async ({ isFromServer, kind, items, bytes }: (typeof jobs)[number]) => {
         if (kind === 'hang')
-          return void hanging.push((isFromServer ? hub.call('ada', 'hang', 0) : ada.call('hang', 0)).then(isLost, isLost));
+          return void hanging.push(
+            (isFromServer ? hub.call('ada', 'hang', 0) : ada.call('hang', 0)).then(isLost, isLost),
+          );
         const input = kind === 'call' ? 'x'.repeat(bytes) : undefined;
         if (input !== undefined)
-          return expect(await (isFromServer ? hub.call('ada', 'echo', input) : ada.call('echo', input))).toBe(input);
+          return expect(await (isFromServer ? hub.call('ada', 'echo', input) : ada.call('echo', input))).toBe(
+            input,
+          );
         const size = { bytes, items: kind === 'stream' ? items : 1e9 };
         let next = 0;
-        for await (const { index } of isFromServer ? hub.call.stream('ada', 'count', size) : ada.call.stream('count', size)) {
+        for await (const { index } of isFromServer
+          ? hub.call.stream('ada', 'count', size)
+          : ada.call.stream('count', size)) {
           expect(index).toBe(next++);
           if (kind === 'abandoned stream' && next === items) break;
         }
@@ -84,7 +93,10 @@ const validMessage = fc.constantFrom(
   helloOf('eve'),
   messageOf(callItem(1, 'echo', { at: new Date(0), keys: new Map([[1n, Uint8Array.of(1)]]) })),
   messageOf(callItem(2, 'hang', 0), { type: 'cancel', id: 2 }, callItem(3, 'hang', [1])),
-  messageOf({ ...callItem(4, 'count', { items: 1e9, bytes: 9999 }), type: 'open' }, { type: 'credit', id: 4, bytes: 99 }),
+  messageOf(
+    { ...callItem(4, 'count', { items: 1e9, bytes: 9999 }), type: 'open' },
+    { type: 'credit', id: 4, bytes: 99 },
+  ),
   messageOf({ type: 'reply', id: 1, payload: Uint8Array.of(49) }),
   messageOf({ type: 'draining' }, { type: 'finish' }, { type: 'finished' }),
 );

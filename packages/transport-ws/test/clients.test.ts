@@ -19,14 +19,19 @@ describe('calls', () => {
 
   it('wait for the limits of the other end, and keep their bytes', async () => {
     const { call } = await startClient((await startServer()).url);
-    const inputs = Array.from({ length: 300 }, (_, at) => Buffer.alloc(at % 15 === 0 ? 2 ** 20 : at * 300, at));
+    const inputs = Array.from({ length: 300 }, (_, at) =>
+      Buffer.alloc(at % 15 === 0 ? 2 ** 20 : at * 300, at),
+    );
     const results = await Promise.all(inputs.map((input) => call('echo', input)));
     expect(inputs.every((input, at) => input.equals(results[at] as Buffer))).toBe(true);
   });
 
   it('fail alone if they are too large', async () => {
     const { call, events } = await startClient((await startServer()).url);
-    await expect(call('echo', new Uint8Array(2 ** 21))).rejects.toMatchObject({ code: 'TOO_LARGE', effect: 'none' });
+    await expect(call('echo', new Uint8Array(2 ** 21))).rejects.toMatchObject({
+      code: 'TOO_LARGE',
+      effect: 'none',
+    });
     await expect(call('bytes', 2 ** 24)).rejects.toMatchObject({ code: 'TOO_LARGE', effect: 'unknown' });
     expect(await call('echo', 1)).toBe(1);
     expect(events).toHaveLength(1);
@@ -62,7 +67,9 @@ describe('authentication', () => {
     let token = 'wrong';
     const { client, call, events } = createClient(url, { credentials: () => token });
     const refusal = { code: 'REFUSED', effect: 'none' };
-    await Promise.all([call('echo', 1), client.start()].map((one) => expect(one).rejects.toMatchObject(refusal)));
+    await Promise.all(
+      [call('echo', 1), client.start()].map((one) => expect(one).rejects.toMatchObject(refusal)),
+    );
     await expect(call('echo', 1)).rejects.toMatchObject(refusal);
     expect(events.map(({ type }) => type)).toEqual(['refused']);
     expect(server.connected()).toEqual([]);
@@ -79,11 +86,15 @@ describe('authentication', () => {
       },
     });
     let attempts = 0;
-    const credentials = () => (++attempts === 1 ? Promise.reject(new Error('no token')) : `token-${attempts}`);
+    const credentials = () =>
+      ++attempts === 1 ? Promise.reject(new Error('no token')) : `token-${attempts}`;
     const { client, events } = await startClient(hub.url, { credentials });
     expect(client.id).toBe('token-4');
     expect(JSON.stringify(events)).not.toContain('secret');
-    expect(hub.events[0]).toMatchObject({ type: 'callbackFailed', reason: expect.stringContaining('secret') });
+    expect(hub.events[0]).toMatchObject({
+      type: 'callbackFailed',
+      reason: expect.stringContaining('secret'),
+    });
   });
 
   it('does not admit a client that was disconnected while it was being checked', async () => {
@@ -121,7 +132,10 @@ describe('reconnection', () => {
     await first.server.close();
     const { client, call } = createClient(first.url);
     const started = client.start();
-    await expect(call('bytes', 1, { timeoutMs: 20 })).rejects.toMatchObject({ code: 'TIMED_OUT', effect: 'none' });
+    await expect(call('bytes', 1, { timeoutMs: 20 })).rejects.toMatchObject({
+      code: 'TIMED_OUT',
+      effect: 'none',
+    });
     const waiting = call('echo', 1);
     const second = await startServer({ listen: Number(new URL(first.url).port) });
     await started;
@@ -134,7 +148,9 @@ describe('reconnection', () => {
     const { events } = await startClient(proxy.url);
     proxy.hold('both');
     await expect.poll(hub.downs).toContain('ada: the client is silent');
-    await expect.poll(() => events.map(({ type }) => type).slice(0, 4)).toEqual(['up', 'down', 'retrying', 'up']);
+    await expect
+      .poll(() => events.map(({ type }) => type).slice(0, 4))
+      .toEqual(['up', 'down', 'retrying', 'up']);
   });
 
   it('is not needed on an idle connection', async () => {
@@ -174,7 +190,9 @@ describe('close', () => {
   });
 
   it('of a client fails its start, its waiting calls and later calls', async () => {
-    const { client, call } = createClient((await startServer()).url, { credentials: () => new Promise(() => {}) });
+    const { client, call } = createClient((await startServer()).url, {
+      credentials: () => new Promise(() => {}),
+    });
     const failures = [client.start(), call('echo', 1)].map((one) => one.catch((error: unknown) => error));
     await client.close();
     failures.push(call('echo', 1).catch((error: unknown) => error));

@@ -16,8 +16,11 @@ it('the guide lists every limit with its default', () => {
 
 it('the guide to clients lists the limits of server and client with their defaults', () => {
   const guide = readFileSync(new URL('../../../docs/guide/transport-clients.md', import.meta.url), 'utf8');
-  const rows = [...guide.matchAll(/^\| `(\w+)` \| (\d+) \| (\d*) ?\|/gm)].filter(([, name]) => name !== 'heartbeatMs');
-  const column = (at: number) => Object.fromEntries(rows.flatMap((row) => (row[at] ? [[row[1], Number(row[at])]] : [])));
+  const rows = [...guide.matchAll(/^\| `(\w+)` \| (\d+) \| (\d*) ?\|/gm)].filter(
+    ([, name]) => name !== 'heartbeatMs',
+  );
+  const column = (at: number) =>
+    Object.fromEntries(rows.flatMap((row) => (row[at] ? [[row[1], Number(row[at])]] : [])));
   expect({ ...defaultHandshakeRateLimits, ...column(2) }).toEqual(defaultServerLimits);
   expect(column(3)).toEqual(defaultClientLimits);
 });

@@ -29,7 +29,12 @@ it.each([
   const port = await reservePorts(2);
   const file = join(await temporaryDirectory('transport'), 'example.mjs');
   const onFreePorts = example.replace(/740[01]/g, `${port}`).replace(':7402', `:${port + 1}`);
-  writeFileSync(file, onFreePorts.replace('@synod/transport-ws', built).replace('@synod/transport-ws/client', built.replace('index.js', 'client.js')));
+  writeFileSync(
+    file,
+    onFreePorts
+      .replace('@synod/transport-ws', built)
+      .replace('@synod/transport-ws/client', built.replace('index.js', 'client.js')),
+  );
   expect((await runCommand(process.execPath, file)).trim()).toBe(output);
 });
 

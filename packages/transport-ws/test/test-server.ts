@@ -73,7 +73,8 @@ export async function startServer(options: Partial<WebSocketServerOptions<Client
     onClientUp: (id) => presence.push(`+${id}`),
     onClientDown: (id) => presence.push(`-${id}`),
   });
-  const downs = () => events.flatMap((event) => (event.type === 'down' ? `${event.id}: ${event.reason}` : []));
+  const downs = () =>
+    events.flatMap((event) => (event.type === 'down' ? `${event.id}: ${event.reason}` : []));
   return { server, call, counts, events, presence, downs, url: server.address?.url ?? '' };
 }
 

@@ -4,7 +4,15 @@ import { describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { CallFailedError, type IncomingCall, typedCalls } from '../src/index.js';
 import { closeCode } from '../src/link/link-handshake.js';
-import { callItem, createClient, helloOf, messageOf, openRaw, startClient, startServer } from './test-server.js';
+import {
+  callItem,
+  createClient,
+  helloOf,
+  messageOf,
+  openRaw,
+  startClient,
+  startServer,
+} from './test-server.js';
 
 /** Returns the beginning of a binary frame of 2,000,000 bytes. */
 function unfinishedFrame(bytes: number): Uint8Array {
@@ -39,14 +47,19 @@ describe('before the welcome', () => {
   });
 
   it('time and bytes are limited', async () => {
-    const slow = await startServer({ authenticate: () => new Promise(() => {}), limits: { handshakeTimeoutMs: 50 } });
+    const slow = await startServer({
+      authenticate: () => new Promise(() => {}),
+      limits: { handshakeTimeoutMs: 50 },
+    });
     const started = createClient(slow.url, { reconnect: false }).client.start();
     await expect(started).rejects.toMatchObject({ code: 'NOT_CONNECTED' });
     const hub = await startServer();
     const { write, closed } = await openRaw(hub.url);
     write(unfinishedFrame(20_000));
     await closed;
-    expect(hub.events).toMatchObject([{ type: 'handshakeFailed', reason: expect.stringContaining('16384 bytes') }]);
+    expect(hub.events).toMatchObject([
+      { type: 'handshakeFailed', reason: expect.stringContaining('16384 bytes') },
+    ]);
   });
 
   it('a client of another version is refused for good', async () => {
@@ -55,15 +68,20 @@ describe('before the welcome', () => {
     expect(await closed).toBe(closeCode.refused);
   });
 
-  it.each(['clientsMax', 'connectionsPerIdMax'])('a client beyond %s gets in once another leaves', async (limit) => {
-    const { url } = await startServer({ limits: { [limit]: 1 } });
-    const first = await startClient(url);
-    const { client, events } = createClient(url);
-    const started = client.start();
-    await expect.poll(() => events[0]).toMatchObject({ type: 'retrying', reason: expect.stringContaining(limit) });
-    await first.client.close();
-    await started;
-  });
+  it.each(['clientsMax', 'connectionsPerIdMax'])(
+    'a client beyond %s gets in once another leaves',
+    async (limit) => {
+      const { url } = await startServer({ limits: { [limit]: 1 } });
+      const first = await startClient(url);
+      const { client, events } = createClient(url);
+      const started = client.start();
+      await expect
+        .poll(() => events[0])
+        .toMatchObject({ type: 'retrying', reason: expect.stringContaining(limit) });
+      await first.client.close();
+      await started;
+    },
+  );
 });
 
 describe('a connection is closed, and no other', () => {
@@ -102,19 +120,23 @@ describe('a connection is closed, and no other', () => {
     await expect.poll(hub.downs).toEqual(['eve: the client sends requests but does not read the answers']);
   });
 
-  it.each(['an unfinished message', 'inputs', 'unread answers'])('if it holds the most bytes, in %s', async (place) => {
-    const hub = await startServer({ limits: { bufferedBytesMax: 1_500_000 } });
-    const { call } = await startClient(hub.url);
-    void call('hang', new Uint8Array(600_000)).catch(() => {});
-    await expect.poll(() => hub.counts.running).toBe(1);
-    const { socket, write } = await openRaw(hub.url, 'eve');
-    socket.pause();
-    if (place === 'an unfinished message') write(unfinishedFrame(1_000_000));
-    else if (place === 'unread answers') socket.send(messageOf(callItem(1, 'bytes', 16_000_000)));
-    else for (let id = 1; id <= 20; id++) socket.send(messageOf(callItem(id, 'hang', new Uint8Array(50_000))));
-    await expect.poll(hub.downs).toEqual([expect.stringMatching(/^eve: .*bufferedBytesMax/)]);
-    expect(await call('echo', 1)).toBe(1);
-  });
+  it.each(['an unfinished message', 'inputs', 'unread answers'])(
+    'if it holds the most bytes, in %s',
+    async (place) => {
+      const hub = await startServer({ limits: { bufferedBytesMax: 1_500_000 } });
+      const { call } = await startClient(hub.url);
+      void call('hang', new Uint8Array(600_000)).catch(() => {});
+      await expect.poll(() => hub.counts.running).toBe(1);
+      const { socket, write } = await openRaw(hub.url, 'eve');
+      socket.pause();
+      if (place === 'an unfinished message') write(unfinishedFrame(1_000_000));
+      else if (place === 'unread answers') socket.send(messageOf(callItem(1, 'bytes', 16_000_000)));
+      else
+        for (let id = 1; id <= 20; id++) socket.send(messageOf(callItem(id, 'hang', new Uint8Array(50_000))));
+      await expect.poll(hub.downs).toEqual([expect.stringMatching(/^eve: .*bufferedBytesMax/)]);
+      expect(await call('echo', 1)).toBe(1);
+    },
+  );
 });
 
 describe('a call', () => {
@@ -142,9 +164,17 @@ describe('a call', () => {
     const call = typedCalls<typeof methods>((await startClient(hub.url)).client);
     expect(await call('remainingMs', undefined, { timeoutMs: 3_600_000 })).toBeLessThanOrEqual(300_000);
     await expect(call('fail')).rejects.toMatchObject({ code: 'EXIT', message: 'it failed', data: 3 });
-    const hidden = { code: 'HANDLER_FAILED', message: expect.not.stringContaining('secret'), data: undefined };
+    const hidden = {
+      code: 'HANDLER_FAILED',
+      message: expect.not.stringContaining('secret'),
+      data: undefined,
+    };
     await expect(call('crash')).rejects.toMatchObject(hidden);
-    expect(hub.events.at(-1)).toMatchObject({ type: 'handlerFailed', peer: 'ada', error: { code: 'SECRET' } });
+    expect(hub.events.at(-1)).toMatchObject({
+      type: 'handlerFailed',
+      peer: 'ada',
+      error: { code: 'SECRET' },
+    });
   });
 
   it('does not start while 128 others of its connection are open', async () => {

@@ -33,7 +33,8 @@ export const platform: ClientPlatform = {
     const callbacks = {
       guard,
       createController: () => new AbortController(),
-      onEvent: (event: Parameters<NonNullable<typeof onEvent>>[0]) => void guard.run('onEvent', () => onEvent?.(event)),
+      onEvent: (event: Parameters<NonNullable<typeof onEvent>>[0]) =>
+        void guard.run('onEvent', () => onEvent?.(event)),
       handlerFailed({ from, method }: IncomingCall, error: unknown) {
         if (onEvent === undefined) console.error(error);
         else callbacks.onEvent({ type: 'handlerFailed', peer: from, method, error });

@@ -92,7 +92,12 @@ const optionNames = ['url', 'credentials', 'insecureAllowPlainCredentials', 'rec
  * @throws InvalidArgumentError that names the first invalid option.
  */
 export function parseClientOptions(options: WebSocketClientOptions): ClientSettings {
-  const { credentials = '', reconnect = {}, limits = {}, onEvent } = parseKnown(options, 'options', optionNames);
+  const {
+    credentials = '',
+    reconnect = {},
+    limits = {},
+    onEvent,
+  } = parseKnown(options, 'options', optionNames);
   const { href, protocol, hostname } = parseUrl(options.url);
   if (typeof credentials !== 'function') parseCredentials(credentials);
   const isPlain = protocol === 'ws:' && !loopbackHost.test(hostname);
@@ -127,7 +132,8 @@ function parseUrl(given: string): URL {
 }
 
 function parseCredentials(credentials: string): string {
-  if (typeof credentials === 'string' && encodeUtf8(credentials).length <= credentialsBytesMax) return credentials;
+  if (typeof credentials === 'string' && encodeUtf8(credentials).length <= credentialsBytesMax)
+    return credentials;
   throw new InvalidArgumentError(`credentials must be a string of at most ${credentialsBytesMax} bytes`);
 }
 

@@ -8,7 +8,8 @@ import type { ClientPlatform } from './client-socket.js';
 /** The platform of Node.js. */
 export const platform: ClientPlatform = {
   ...nodeLinkPlatform,
-  callbacksOf: <Event>(onEvent: ((event: Event | CallbackEvent) => void) | undefined) => new Callbacks<Event>(onEvent),
+  callbacksOf: <Event>(onEvent: ((event: Event | CallbackEvent) => void) | undefined) =>
+    new Callbacks<Event>(onEvent),
   warn: (message) => emitWarning(message, { type: 'SynodTransportWarning' }),
   dial(url, { onOpen, onMessage, onClose }, messageBytesMax) {
     return new WebSocket(url, { ...linkSocketOptions(messageBytesMax), autoPong: true, lookup: sharedLookup })

@@ -1,6 +1,7 @@
 /** The client's end of one WebSocket, from the call of `credentials` until the connection ends. */
-import { platform } from '#client-platform';
+
 import { describeThrown } from '@synod/core/toolkit';
+import { platform } from '#client-platform';
 import { printable } from '../calls/printable.js';
 import { silentPeriodsMax } from '../heartbeat.js';
 import type { BatchLink } from '../link/batch-link.js';

@@ -1,7 +1,8 @@
 /** A client: connects to one server, and connects again whenever the connection ends. */
-import { platform } from '#client-platform';
+
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { type Deferred, deferred } from '@synod/core/toolkit';
+import { platform } from '#client-platform';
 import type { Exchange } from '../calls/exchange.js';
 import { definiteFailure, ExchangeError, indefiniteFailure } from '../calls/exchange-error.js';
 import type { Failure } from '../calls/exchange-items.js';
@@ -78,7 +79,8 @@ class Client implements WebSocketClient {
   }
 
   async start(): Promise<void> {
-    if (this.#closing !== undefined) throw new InvalidArgumentError('the client is closed: create another one');
+    if (this.#closing !== undefined)
+      throw new InvalidArgumentError('the client is closed: create another one');
     if (this.#started === undefined) {
       this.#started = deferred();
       this.#failure = undefined;
@@ -160,7 +162,12 @@ class Client implements WebSocketClient {
     // The state is complete before any of the user's code runs, which may call `start` or `close`.
     if (delayMs !== undefined) this.#cancelRetry = clock.after(delayMs, () => this.#connect());
     else if (!isClosed)
-      this.#stop({ code: isRefused ? 'REFUSED' : 'NOT_CONNECTED', message: reason, effect: 'none', retryable: !isRefused });
+      this.#stop({
+        code: isRefused ? 'REFUSED' : 'NOT_CONNECTED',
+        message: reason,
+        effect: 'none',
+        retryable: !isRefused,
+      });
     if (wasUp) callbacks.onEvent({ type: 'down', reason });
     if (isRefused) callbacks.onEvent({ type: 'refused', reason });
     if (delayMs !== undefined) callbacks.onEvent({ type: 'retrying', reason, delayMs });

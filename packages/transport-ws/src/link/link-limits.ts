@@ -7,7 +7,10 @@ import { type LinkLimits, messageBytesMin } from './link-handshake.js';
  *
  * @throws InvalidArgumentError that names the first invalid or unknown limit.
  */
-export function parseLinkLimits<Limits extends LinkLimits>(given: Optional<Limits>, defaults: Limits): Limits {
+export function parseLinkLimits<Limits extends LinkLimits>(
+  given: Optional<Limits>,
+  defaults: Limits,
+): Limits {
   const names = Object.keys(defaults) as (keyof Limits & string)[];
   parseKnown(given, 'limits', names);
   const limits = { ...defaults };

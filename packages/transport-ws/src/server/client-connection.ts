@@ -127,7 +127,8 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
     this.#excessBytes += forcedBytes;
     // The caller may be in the middle of changing the calls that the end of a connection changes too.
     queueMicrotask(() => {
-      if (this.#excessBytes > excessBytesMax) this.end('the client sends requests but does not read the answers');
+      if (this.#excessBytes > excessBytesMax)
+        this.end('the client sends requests but does not read the answers');
       else this.#host.budget.update(this);
     });
   }
@@ -173,7 +174,8 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
   #countFrame(bytes: number): void {
     this.#frames++;
     // A client's frame has a header of at least 6 bytes.
-    if (this.link !== undefined && !this.isEnded) this.#partialBytes = Math.max(0, this.#partialBytes - bytes - 6);
+    if (this.link !== undefined && !this.isEnded)
+      this.#partialBytes = Math.max(0, this.#partialBytes - bytes - 6);
   }
 
   #onMessage(message: Buffer, isBinary: boolean): void {
@@ -199,7 +201,8 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
     if (onHello === undefined) throw new DecodeError('received a second message before the welcome');
     const hello = readHello(message);
     if (hello !== undefined) onHello(hello);
-    else this.end('client and server have no protocol version in common: upgrade the older', closeCode.refused);
+    else
+      this.end('client and server have no protocol version in common: upgrade the older', closeCode.refused);
   }
 }
 

@@ -39,7 +39,8 @@ export interface ServerCallbacks<Identity> {
 }
 
 /** A server for clients of `createWebSocketClient`. Pass it to `typedCalls` to answer and make calls. */
-export interface WebSocketServer<Identity extends ClientIdentity = ClientIdentity> extends CallServer<Identity> {
+export interface WebSocketServer<Identity extends ClientIdentity = ClientIdentity>
+  extends CallServer<Identity> {
   /** Where it listens; `undefined` unless it is running on a TCP port. */
   readonly address: ListenAddress | undefined;
   /**
@@ -111,7 +112,11 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
   constructor(settings: ServerSettings<Identity>) {
     const { clock, limits } = settings;
     this.#settings = settings;
-    this['~calls'] = { role: 'server', settings, exchangeWith: (id, method) => this.#exchangeWith(id, method) };
+    this['~calls'] = {
+      role: 'server',
+      settings,
+      exchangeWith: (id, method) => this.#exchangeWith(id, method),
+    };
     this.#pending = new PendingHandshakes(
       clock,
       limits.pendingHandshakesMax,
@@ -134,10 +139,13 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
   }
 
   async start(callbacks: ServerCallbacks<Identity> = {}): Promise<void> {
-    if (this.#closing !== undefined) throw new InvalidArgumentError('the server is closed: create another one');
+    if (this.#closing !== undefined)
+      throw new InvalidArgumentError('the server is closed: create another one');
     if (this.#listener !== undefined)
       throw new InvalidArgumentError('the server is already started: call start() only once');
-    for (const [name, callback] of Object.entries(parseKnown(callbacks, 'callbacks', ['onClientUp', 'onClientDown'])))
+    for (const [name, callback] of Object.entries(
+      parseKnown(callbacks, 'callbacks', ['onClientUp', 'onClientDown']),
+    ))
       if (callback !== undefined) parseFunction(callback, `callbacks.${name}`);
     this.#callbacks = callbacks;
     this.#listener = new Listener(
@@ -182,7 +190,8 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
     if (this.#connections.size === 0) return;
     // Each connection ends as soon as it is idle, so that its client can move to another server.
     const close = async (connection: ClientConnection): Promise<void> => {
-      if (connection.link !== undefined && !connection.isEnded) await drain(connection.link.exchange, drainMs);
+      if (connection.link !== undefined && !connection.isEnded)
+        await drain(connection.link.exchange, drainMs);
       connection.end('the server was closed', closeCode.closing);
     };
     await Promise.all([...this.#connections].map(close));
@@ -195,7 +204,8 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
     };
     if (this.#closing !== undefined) return refuse('CLOSED', 'the server is closed');
     const connections = this.#byId.get(parseString(id, 'id'));
-    if (connections === undefined) return refuse('NOT_CONNECTED', `no client ${describeValue(id)} is connected`);
+    if (connections === undefined)
+      return refuse('NOT_CONNECTED', `no client ${describeValue(id)} is connected`);
     for (let at = connections.length - 1; at >= 0; at--) {
       const exchange = connections[at]?.link?.exchange;
       if (exchange?.isPeerDraining === false) return exchange;
@@ -210,7 +220,11 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
     this.#connections.add(connection);
   }
 
-  async #authenticate(connection: ClientConnection, hello: Hello, headers: IncomingHttpHeaders): Promise<void> {
+  async #authenticate(
+    connection: ClientConnection,
+    hello: Hello,
+    headers: IncomingHttpHeaders,
+  ): Promise<void> {
     const { authenticate, guard } = this.#settings;
     const controller = createGuardedController(guard);
     const { signal } = controller;
@@ -251,7 +265,8 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
     this.#pending.remove(remote);
     this.#byId.set(id, others.concat(connection));
     this.#clients++;
-    if (others.length === 0) this.#settings.guard.run('onClientUp', () => this.#callbacks.onClientUp?.(id, identity));
+    if (others.length === 0)
+      this.#settings.guard.run('onClientUp', () => this.#callbacks.onClientUp?.(id, identity));
     this.#settings.callbacks.onEvent({ type: 'up', id, remote });
   }
 

@@ -38,7 +38,10 @@ interface Remote<Items = unknown> {
   items(count: number): Promise<Items>;
 }
 
-type CreateBirpc = (functions: object, channel: object) => Remote & { item: { asEvent(item: unknown): void } };
+type CreateBirpc = (
+  functions: object,
+  channel: object,
+) => Remote & { item: { asEvent(item: unknown): void } };
 
 /** Connects birpc, whose user chooses the encoding: JSON, and for bytes that of `node:v8`. */
 export async function connectBirpc(createBirpc: CreateBirpc, closed: AbortSignal): Promise<Service> {
