@@ -95,6 +95,7 @@ describe('decoders of received bytes', () => {
       cluster: 'test',
       id: 'b',
       incarnation: '0'.repeat(32),
+      settings: linkSettings,
       isKnown: (id: string) => id === 'a',
     };
     const before = process.memoryUsage().heapUsed;

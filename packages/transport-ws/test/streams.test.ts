@@ -214,7 +214,8 @@ it('calls that can never work are refused by the types, and at run time', async 
     notify: (_: { text: string; onDone?: () => void; more?: Map<string, () => void> }) => {},
     store: (json: Json) => json,
   });
-  await call('b', 'notify', { text: await call('b', 'store', { a: ['b'] }).then(String) });
+  await call('b', 'store', { a: ['b'] });
+  await call('b', 'notify', { text: '' });
   // @ts-expect-error A generator needs `call.stream`.
   await expect(call('b', 'items')).rejects.toThrow('use call.stream');
   // @ts-expect-error Only a generator has a stream.
