@@ -3,7 +3,7 @@ import { SynodError } from '@synod/core';
 import { describeValue, isBytes, isDetached } from '@synod/core/toolkit';
 import type { CallHandler } from './call-handler.js';
 import { indefiniteFailure } from './exchange-error.js';
-import type { Handler } from './exchange-link.js';
+import type { Handler } from './exchange-settings.js';
 import { nothing } from './payload.js';
 import type { ServedCall } from './served-call.js';
 

@@ -9,7 +9,7 @@ import {
   timerDelayMsMax,
 } from '@synod/core/toolkit';
 import { methodNameBytesMax } from './exchange-items.js';
-import type { ExchangeSettings, Handler } from './exchange-link.js';
+import type { ExchangeSettings, Handler } from './exchange-settings.js';
 
 /** Timeout and abort signal of a call. */
 export interface CallOptions {

@@ -8,7 +8,8 @@ import type { IncomingCall } from './call-handler.js';
 import { Exchange } from './exchange.js';
 import { indefiniteFailure } from './exchange-error.js';
 import { type ExchangeItem, itemTag, streamWindowBytes, writeItemHead } from './exchange-items.js';
-import type { ExchangeLink, ExchangeSettings, PushResult } from './exchange-link.js';
+import type { ExchangeLink, PushResult } from './exchange-link.js';
+import type { ExchangeSettings } from './exchange-settings.js';
 import { writePayload } from './payload.js';
 import { typedCalls } from './typed-calls.js';
 

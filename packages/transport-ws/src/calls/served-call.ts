@@ -19,14 +19,14 @@ import {
   type Failure,
   streamWindowBytes,
 } from './exchange-items.js';
-import type { ExchangeLink, ExchangeSettings, PushResult } from './exchange-link.js';
+import type { CallSettings, ExchangeLink, PushResult } from './exchange-link.js';
 import { copyPayload, nothing, ownBytes, type Payload, payloadBytes } from './payload.js';
 import type { StartOrder } from './start-order.js';
 
 /** What the served calls of one connection share. */
 export interface Serving {
   readonly link: ExchangeLink;
-  readonly settings: ExchangeSettings;
+  readonly settings: CallSettings;
   readonly order: StartOrder<ServedCall>;
   /** Called when a call was answered, or its caller has given up. */
   readonly onEnded: () => void;

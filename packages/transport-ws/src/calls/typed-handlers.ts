@@ -13,7 +13,7 @@ import type { Method, RemoteMethod } from './call-types.js';
 import { decodeValue, encodeValue, type ValueSettings } from './call-values.js';
 import { indefiniteFailure } from './exchange-error.js';
 import type { Failure } from './exchange-items.js';
-import type { ExchangeSettings, Handler } from './exchange-link.js';
+import type { ExchangeSettings, Handler } from './exchange-settings.js';
 import { copyPayload, type Payload } from './payload.js';
 import { type ServedCall, startAfter } from './served-call.js';
 import { produce } from './stream-producer.js';
@@ -83,7 +83,7 @@ export function handlerOf(
       throw call.mistake('HANDLER_FAILED', `${name} is no async generator: use call instead of call.stream`);
     }
     if (call.isStream) return produce(call, result, encode);
-    settings.callbacks.guard.run(name, () => result[Symbol.asyncIterator]().return?.());
+    void settings.callbacks.guard.run(name, () => result[Symbol.asyncIterator]().return?.());
     throw call.mistake('HANDLER_FAILED', `${name} answers with a stream: use call.stream`);
   };
   return { hasStreams: true, serve: runnerOf(method, methods, settings, answer) as Handler['serve'] };

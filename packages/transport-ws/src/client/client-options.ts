@@ -4,7 +4,7 @@ import { type Optional, parseFunction, parseKnown, parseTimeout } from '@synod/c
 import { platform } from '#client-platform';
 import { Backoff } from '../backoff.js';
 import { type CallbackEvent, platformClock } from '../callbacks.js';
-import type { ExchangeSettings } from '../calls/exchange-link.js';
+import type { ExchangeSettings } from '../calls/exchange-settings.js';
 import { credentialsBytesMax } from '../link/link-handshake.js';
 import { parseLinkLimits } from '../link/link-limits.js';
 import type { ClientCallbacks } from './client-socket.js';
@@ -103,7 +103,7 @@ export function parseClientOptions(options: WebSocketClientOptions): ClientSetti
   const isPlain = protocol === 'ws:' && !loopbackHost.test(hostname);
   if (credentials !== '' && isPlain && options.insecureAllowPlainCredentials !== true)
     throw new InvalidArgumentError(
-      `credentials would reach ${hostname} unencrypted: use wss://, or set insecureAllowPlainCredentials`,
+      'credentials would be unencrypted: use wss://, or set insecureAllowPlainCredentials',
     );
   return {
     id: 'the client',

@@ -1,6 +1,6 @@
 /** The WebSocket of a client. `#client-platform` in package.json selects the implementation for Node.js or browsers. */
 import type { CallbackEvent } from '../callbacks.js';
-import type { ExchangeSettings } from '../calls/exchange-link.js';
+import type { ExchangeSettings } from '../calls/exchange-settings.js';
 import type { LinkPlatform, LinkSocket } from '../link/batch-link.js';
 
 /** Receives the events of a socket. */

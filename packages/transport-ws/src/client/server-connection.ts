@@ -34,9 +34,9 @@ export function connect(
     isEnded = true;
     stopTimer();
     socket?.close(closeCode.closing);
-    listener.onEnded(printable(reason) || 'the connection to the server failed', code === closeCode.refused);
+    listener.onEnded(printable(reason) || 'the connection has ended', code === closeCode.refused);
   };
-  let stopTimer = clock.after(limits.handshakeTimeoutMs, () => end('the handshake timed out'));
+  let stopTimer = clock.after(limits.handshakeTimeoutMs, () => end('the server did not answer'));
   // The client sends no heartbeats: its socket answers the server's pings. It counts periods, not milliseconds, so that a
   // pause of its own does not look like the server's silence.
   const watch = (periodMs: number): void => {

@@ -3,10 +3,10 @@
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { type Deferred, deferred } from '@synod/core/toolkit';
 import { platform } from '#client-platform';
+import type { CallClient, CallPort } from '../calls/call-port.js';
 import type { Exchange } from '../calls/exchange.js';
 import { definiteFailure, ExchangeError, indefiniteFailure } from '../calls/exchange-error.js';
 import type { Failure } from '../calls/exchange-items.js';
-import type { CallClient, CallPort } from '../calls/exchange-link.js';
 import { BatchLink } from '../link/batch-link.js';
 import { type DrainOptions, drain, parseDrainMs } from '../link/graceful-close.js';
 import { type ClientSettings, parseClientOptions, type WebSocketClientOptions } from './client-options.js';
@@ -137,7 +137,7 @@ class Client implements WebSocketClient {
         callbacks.onEvent({ type: 'up', id });
       },
       // Open calls may end on this connection, but new ones need not wait for that.
-      onDraining: () => leave('the server is closing', false),
+      onDraining: () => leave('the server is shutting down', false),
       onEnded: (reason, isRefused) => {
         this.#connections.delete(link);
         leave(reason, isRefused);
@@ -172,7 +172,7 @@ class Client implements WebSocketClient {
     if (isRefused) callbacks.onEvent({ type: 'refused', reason });
     if (delayMs !== undefined) callbacks.onEvent({ type: 'retrying', reason, delayMs });
     if (!hasListener && !isClosed && (isRefused || ++this.#failures === silentFailuresMax))
-      platform.warn(`a WebSocket client cannot connect: ${reason}`);
+      platform.warn(`a WebSocket client has no connection: ${reason}`);
   }
 
   /** Fails `start`, the calls that wait for a connection, and later calls. */

@@ -7,7 +7,8 @@ import { ByteReader, ByteWriter } from '@synod/core';
 import { type Deferred, deferred } from '@synod/core/toolkit';
 import { Exchange } from '../calls/exchange.js';
 import { type ExchangeItem, type Failure, itemTag, writeItemHead } from '../calls/exchange-items.js';
-import type { ExchangeLink, ExchangeSettings, PushResult } from '../calls/exchange-link.js';
+import type { ExchangeLink, PushResult } from '../calls/exchange-link.js';
+import type { ExchangeSettings } from '../calls/exchange-settings.js';
 import { payloadBytes, writePayload } from '../calls/payload.js';
 import type { LinkLimits } from './link-handshake.js';
 

@@ -11,7 +11,7 @@ import {
   timerDelayMsMax,
 } from '@synod/core/toolkit';
 import { type CallbackEvent, Callbacks, platformClock } from '../callbacks.js';
-import type { ExchangeSettings } from '../calls/exchange-link.js';
+import type { ExchangeSettings } from '../calls/exchange-settings.js';
 import type { TransportEvent } from '../events.js';
 import { parseLinkLimits } from '../link/link-limits.js';
 import { linkSocketOptions } from '../link/node-link.js';

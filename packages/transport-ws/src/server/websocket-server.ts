@@ -10,9 +10,9 @@ import {
   parseText,
 } from '@synod/core/toolkit';
 import type { WebSocket } from 'ws';
+import type { CallPort, CallServer } from '../calls/call-port.js';
 import type { Exchange } from '../calls/exchange.js';
 import { definiteFailure, ExchangeError } from '../calls/exchange-error.js';
-import type { CallPort, CallServer } from '../calls/exchange-link.js';
 import { createGuardedController } from '../calls/guarded-signal.js';
 import type { RemoteEnd } from '../connection/peer-socket.js';
 import { type RejectReason, ThrottledCounts } from '../events.js';

@@ -1,0 +1,17 @@
+/** The settings and handlers of calls. */
+import type { CallSettings } from './exchange-link.js';
+import type { ServedCall } from './served-call.js';
+
+/** A method, as its connection runs it. */
+export interface Handler {
+  /** Whether it may answer with a stream. */
+  readonly hasStreams: boolean;
+  /** Runs the method in its turn, and sends its answer. Returns a promise unless that has happened already. */
+  serve(call: ServedCall): Promise<void> | undefined;
+}
+
+/** What all connections of one transport, server or client share. */
+export interface ExchangeSettings extends CallSettings {
+  /** Handlers by method name. A map and not an object, because `__proto__` is a valid name. */
+  readonly handlers: Map<string, Handler>;
+}
