@@ -10,13 +10,14 @@ import type { ReplicatedMachine } from '../../src/machine/replicated-machine.js'
 import { MachineNode } from '../../src/node/machine-node.js';
 
 /** Creates the cluster. Its nodes are stopped when the test ends. */
-export function manualCluster(engine: EngineKind, founders: readonly string[]) {
+export function manualCluster(engine: EngineKind, founders: readonly string[], electionTimeoutMs?: number) {
   const clock = new ManualClock();
   const network = new MemoryNetwork();
   const storages = new Map<string, MemoryNodeStorage>();
   const space = { isFull: false, reserveLeft: 1, retry: () => Promise.resolve() };
   return {
     clock,
+    network,
     /** State of all disks. */
     space,
     async start<State, Commands>(
@@ -31,7 +32,13 @@ export function manualCluster(engine: EngineKind, founders: readonly string[]) {
         machine,
         monitoring,
         timeOfDay: () => 1e12 + clock.now(),
-        node: { id, founders, engine, platform: { ...memoryPlatform(id, network, storage), clock } },
+        node: {
+          id,
+          founders,
+          engine,
+          electionTimeoutMs,
+          platform: { ...memoryPlatform(id, network, storage), clock },
+        },
       });
       const internal = await node.open();
       onTestFinished(() => node.stop());
