@@ -1,4 +1,4 @@
-/** Follows the advice of the storage guide to run `sync` after copying a data directory. */
+/** A storage makes a copied directory durable before it acknowledges a write. */
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { isSynodError, Random } from '@synod/core';
@@ -60,13 +60,7 @@ describe.each([
     return lost;
   }
 
-  it('is complete if the copy was synced', async () => {
-    // Like `sync`, `copy` makes everything on the drive durable.
-    const synced = (await unsyncedCopy()).copy();
-    expect(await seedsWithLoss(synced)).toEqual([]);
-  });
-
-  it('can lose data if the copy was not synced', async () => {
-    expect(await seedsWithLoss(await unsyncedCopy())).not.toEqual([]);
+  it('is complete although the copy was not synced', async () => {
+    expect(await seedsWithLoss(await unsyncedCopy())).toEqual([]);
   });
 });

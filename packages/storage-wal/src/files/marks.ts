@@ -9,7 +9,8 @@ import { readWhole, replaceFile, rootDirectory } from './file-operations.js';
 import { type FileFormat, openHeaderFile, sealHeader } from './sealed-header.js';
 
 const markFormat: FileFormat = { kind: 'synod-mark', version: 1 };
-const markSuffix = '.mark';
+/** End of the name of a mark's file. */
+export const markSuffix = '.mark';
 
 /** Durably sets a mark, or removes it if `text` is `undefined`. */
 export async function writeMark(

@@ -1,0 +1,126 @@
+/** Opening files that another process or program has written. */
+import { mkdtemp, open, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { FileSystem } from '@synod/core';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { lockDirectory } from '../src/disk/directory-lock.js';
+import { fencePreviousOwner } from '../src/disk/takeover.js';
+import { nodeFileSystem, openWal, openWalDirectory } from '../src/index.js';
+import { entryOf, storeSnapshot, writeOf } from './test-storage.js';
+
+let directory = '';
+const segment = 'wal/00000001.log';
+const incarnation = '1'.repeat(32);
+const inodeOf = async (path: string) => (await stat(join(directory, path))).ino;
+
+beforeEach(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'synod-takeover-'));
+});
+
+afterEach(() => rm(directory, { recursive: true, force: true }));
+
+/** Opens the log without a lock and without any check, like an owner that has not noticed a takeover. */
+async function openAsOwner() {
+  const owner = await openWal({ fileSystem: nodeFileSystem(directory), incarnation, reserveBytes: 4096 });
+  onTestFinished(() => owner.close().catch(() => undefined));
+  owner.recover();
+  await owner.save(writeOf([entryOf(1)]));
+  return owner;
+}
+
+async function storedEntries() {
+  const storage = await openWalDirectory(directory, { reserveBytes: 0 });
+  const { entries } = storage.recover();
+  await storage.close();
+  return entries;
+}
+
+it('opening syncs the identity, the marks, every segment and the snapshot', async () => {
+  const real = nodeFileSystem(directory);
+  const first = await openWal({ fileSystem: real, incarnation, reserveBytes: 0, segmentBytesMax: 4096 });
+  first.recover();
+  for (const index of [1, 2, 3])
+    await first.save(writeOf([{ ...entryOf(index), data: new Uint8Array(3000) }]));
+  await storeSnapshot(first, 1, Uint8Array.of(1));
+  await first.close();
+  await writeFile(join(directory, 'some.mark'), '');
+  const unsynced = new Set(['identity', 'some.mark']);
+  for (const folder of ['wal', 'snapshots/0'])
+    for (const name of await real.list(folder)) unsynced.add(`${folder}/${name}`);
+  expect(unsynced.size).toBeGreaterThan(4);
+  const fileSystem: FileSystem = {
+    ...real,
+    async open(path, mode) {
+      const file = await real.open(path, mode);
+      const dataSync = file.dataSync.bind(file);
+      return Object.assign(file, { dataSync: () => dataSync().then(() => void unsynced.delete(path)) });
+    },
+  };
+  const second = await openWal({ fileSystem, incarnation, reserveBytes: 0 });
+  expect([...unsynced]).toEqual([]);
+  await second.close();
+});
+
+it('an owner whose lock is gone cannot overwrite the entries of its successor', async () => {
+  const owner = await openAsOwner();
+  const successor = await openWalDirectory(directory, { reserveBytes: 0 });
+  successor.recover();
+  const kept = { ...entryOf(2), data: Uint8Array.of(7, 7, 7) };
+  await successor.save(writeOf([kept]));
+  await successor.close();
+  for (const index of [2, 3]) await owner.save(writeOf([entryOf(index)]));
+  expect(await storedEntries()).toEqual([entryOf(1), kept]);
+});
+
+it('an owner on another machine is only known to be silent', async () => {
+  const owner = { pid: 1, host: 'other', started: '', kernel: 'other' };
+  await writeFile(join(directory, 'lock'), JSON.stringify(owner));
+  const lock = await lockDirectory(directory, 20);
+  await lock.release();
+  expect(lock.previousOwner).toBe('silent');
+});
+
+it.skipIf(process.platform === 'win32')(
+  'a batch that the owner saves during the takeover is kept',
+  async () => {
+    const owner = await openAsOwner();
+    const real = nodeFileSystem(directory);
+    const rename = async (from: string, to: string) => {
+      if (to === segment) await owner.save(writeOf([entryOf(2)]));
+      await real.rename(from, to);
+    };
+    await fencePreviousOwner({ ...real, rename }, 'silent');
+    expect(await storedEntries()).toEqual([entryOf(1), entryOf(2)]);
+  },
+);
+
+it.each([
+  ['the reserve makes room for the copy', true],
+  ['nothing makes room, and the log stays as it is', false],
+])('on a full disk, %s', async (_, reserveHelps) => {
+  await openAsOwner();
+  const original = await open(join(directory, segment));
+  onTestFinished(() => original.close());
+  const real = nodeFileSystem(directory);
+  const fileSystem: FileSystem = {
+    ...real,
+    async open(path, mode) {
+      const isFull = !reserveHelps || (await real.list('.')).includes('reserve');
+      if (mode === 'create' && isFull) throw Object.assign(new Error('full'), { code: 'ENOSPC' });
+      return await real.open(path, mode);
+    },
+  };
+  await fencePreviousOwner(fileSystem, 'silent');
+  expect((await inodeOf(segment)) !== (await original.stat()).ino).toBe(reserveHelps);
+  expect((await readFile(join(directory, segment))).equals(await original.readFile())).toBe(true);
+  expect(await real.list('wal')).toEqual(['00000001.log']);
+});
+
+it('a log that was closed is not copied', async () => {
+  await storedEntries();
+  const original = await open(join(directory, segment));
+  onTestFinished(() => original.close());
+  await storedEntries();
+  expect(await inodeOf(segment)).toBe((await original.stat()).ino);
+});
