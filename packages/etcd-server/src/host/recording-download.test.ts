@@ -95,7 +95,7 @@ describe('a download of the recording', () => {
 
   it('is refused while two others run, and possible again after they were aborted', async () => {
     // A sparse file that is larger than the buffers of a socket, so that a download lasts while nobody reads it.
-    const position = { run: 1, part: 1, incarnation: undefined, writtenMs: 0 };
+    const position = { run: 1, part: 1, incarnation: 'a1', writtenMs: 0 };
     const file = { ...position, path: path.join(directory, 'large'), bytes: 2 ** 30 };
     await fs.writeFile(file.path, '');
     await fs.truncate(file.path, file.bytes);

@@ -170,8 +170,9 @@ describe('damaged snapshots', () => {
   it('of another kind or of another format are refused with an error that says so', () => {
     const machine = new KvStateMachine();
     expect(() => restoreFrom(machine, encodeUtf8('something else'))).toThrow(/not a snapshot of a key-value/);
-    expect(() => restoreFrom(machine, whole.with(8, 5))).toThrow(/has format 5, .* a later release/);
-    expect(() => restoreFrom(machine, whole.with(8, 3))).toThrow(/has format 3, .* before the first release/);
+    expect(() => restoreFrom(machine, whole.with(8, 5))).toThrow(
+      /has format 5, .* the release that wrote it/,
+    );
   });
 
   it('with a wrong record length are refused without allocating that length', () => {

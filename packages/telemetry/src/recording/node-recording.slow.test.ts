@@ -134,7 +134,7 @@ describe("a node's recording", () => {
   });
 
   it('stays within its size limit across starts by deleting its own oldest files', async () => {
-    await fs.writeFile(path.join(directory, 'n10.7.1.synodrec'), '');
+    await fs.writeFile(path.join(directory, 'n10.7.1-a1.synodrec'), '');
     for (const run of [1, 2]) {
       const { write, wait, finish } = await record(20_000);
       for (let count = 0; count < 30; count++) {
@@ -147,7 +147,7 @@ describe("a node's recording", () => {
       expect(runs[0]?.firstStep).toBeGreaterThan(100);
       expect(storedBytes()).toBeGreaterThan(14_000);
     }
-    expect(await fs.readdir(directory)).toContain('n10.7.1.synodrec');
+    expect(await fs.readdir(directory)).toContain('n10.7.1-a1.synodrec');
   });
 
   it.each([

@@ -40,7 +40,7 @@ export interface RecordingFile {
   /** Number of the file within its run. */
   readonly part: number;
   /** Abbreviated id of the data directory that the node used. */
-  readonly incarnation: string | undefined;
+  readonly incarnation: string;
   bytes: number;
   /** Time of the last write, by `Date.now()`. */
   writtenMs: number;
@@ -89,8 +89,8 @@ export class RecordingFiles {
     await fs.mkdir(policy.directory, { recursive: true, mode: ownerOnly.directory });
     const files: RecordingFile[] = [];
     for (const name of await fs.readdir(policy.directory)) {
-      const [, node, run, part, incarnation, extension] =
-        /^(.+)\.(\d{1,9})\.(\d{1,9})(?:-(\w+))?(\.\w+)$/.exec(name) ?? [];
+      const [, node, run, part, incarnation = '', extension] =
+        /^(.+)\.(\d{1,9})\.(\d{1,9})-(\w+)(\.\w+)$/.exec(name) ?? [];
       if (node !== owner.node || extension !== recordingExtension) continue;
       const file = path.join(policy.directory, name);
       const { size, mtimeMs } = await fs.stat(file);

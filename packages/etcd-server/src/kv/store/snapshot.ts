@@ -214,9 +214,8 @@ function checkFormat(reader: ByteReader): void {
     throw new DecodeError('this is not a snapshot of a key-value store');
   const format = reader.u8();
   if (format === snapshotFormat) return;
-  const writer = format < snapshotFormat ? 'a version from before the first release' : 'a later release';
   throw new DecodeError(
-    `the store's snapshot has format ${format}, but this release reads only format ${snapshotFormat}: it was written by ${writer}`,
+    `the store's snapshot has format ${format}, but this release reads only format ${snapshotFormat}: use the release that wrote it`,
   );
 }
 
