@@ -11,6 +11,7 @@ import {
   type ScheduleRecord,
   started,
   triggered,
+  withoutLostTime,
 } from './schedule-record.js';
 import { Timetable } from './timetable.js';
 
@@ -82,4 +83,16 @@ it('a late outcome does not mistake the retry of a manual run with the same time
   const manual = start(triggered(retrying, 60_000), 'manual');
   const record = ended(manual, policy, 'manual', { outcome: 'failed', endedAt: 90_000 });
   expect(end(record, 'failed').queued).toEqual(record.queued);
+});
+
+it('what was due or triggered before a restore is missed, unless the clock was ahead or nothing may be missed', () => {
+  const record = triggered(created(timetable, 0), 1000);
+  const usual = { ...policy, catchupWindowMs: 600_000 };
+  expect(withoutLostTime(record, usual, 150_000, 200_000)).toMatchObject({
+    nextAt: 180_000,
+    queued: [],
+    counts: { missed: 3 },
+  });
+  expect(withoutLostTime(record, usual, 250_000, 200_000)).toBe(record);
+  expect(withoutLostTime(record, policy, 150_000, 200_000)).toBe(record);
 });

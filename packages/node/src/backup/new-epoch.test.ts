@@ -1,5 +1,5 @@
 /** The epoch that a restore or a recovery starts. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { epochsDiffer } from '../identity/epoch.js';
 import { firstNumberAfter } from './first-number.js';
 import { nextEpoch } from './new-epoch.js';
@@ -9,5 +9,7 @@ it.each([undefined, '1-9f2c41d07be3a658'])('two histories that continue epoch %s
 });
 
 it('an epoch does not begin at a number that leaves too few exact integers', () => {
-  expect(() => firstNumberAfter(1, 2 ** 43)).toThrow('correct the clock');
+  const now = vi.spyOn(Date, 'now').mockReturnValue(2 ** 43);
+  onTestFinished(() => now.mockRestore());
+  expect(() => firstNumberAfter(1)).toThrow('correct the clock');
 });
