@@ -1,12 +1,13 @@
 import { expect, it } from 'vitest';
 import { Balancer } from '../balancer.js';
+import type { Slot } from '../endpoint.js';
 import type { EndpointView } from '../slot-table.js';
 import { RingHash } from './ring-hash.js';
 
 class CountingRing extends RingHash {
   builds = 0;
 
-  protected override arrange(view: EndpointView, slots: readonly number[]) {
+  protected override arrange(view: EndpointView, slots: readonly Slot[]) {
     this.builds++;
     return super.arrange(view, slots);
   }
