@@ -51,8 +51,10 @@ const logDescriptors = 24;
  * replaced.
  */
 const descriptorsPerPeer = 3;
+/** Number of descriptors that client connections leave free, whatever else the process has opened. */
+export const freeDescriptorsMin = logDescriptors + 8;
 /** Minimum number of client connections. With fewer, the process refuses to start. */
-const clientsMin = 16;
+export const clientsMin = 16;
 /**
  * Limits for unauthenticated connections on the peer port: an absolute maximum, and a maximum fraction of the
  * unreserved descriptors.

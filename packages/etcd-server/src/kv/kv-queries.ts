@@ -15,10 +15,11 @@ import { type ByteSource, type KeyValue, type RevisionChanges, readKeyValue } fr
 import { listOf } from './long-lists.js';
 import type { KeyValueStore } from './store/key-value-store.js';
 import { queryLockKeys } from './store/lock-keys.js';
+import { PositionList } from './store/position-list.js';
 import { executeRange, readOneKey } from './store/range-query.js';
 import { hasOperation } from './store/transaction-plan.js';
 import { versionsOf } from './versions/segment.js';
-import { isLarge } from './versions/versioned-keys.js';
+import { isLarge, versionAt } from './versions/versioned-keys.js';
 
 const rangeNumbers = [
   'limit',
@@ -188,7 +189,15 @@ export abstract class KvQueries {
    * {@link KvStateMachine.isApplying} is true, because a partly applied command may still have keys to attach.
    */
   *leaseKeysInSteps(id: bigint): Steps<readonly Bytes[]> {
-    return keyList(yield* this.store.leases.keysInSteps(id));
+    const { keys, leases, revision } = this.store;
+    const found = new PositionList();
+    const add = (key: KeyText) => {
+      const position = keys.find(key, revision);
+      invariant(position !== undefined, 'the keys of a lease must exist');
+      found.push(position);
+    };
+    yield* keys.log.pinned(leases.visitKeys(id, add));
+    return found.decoded((position) => versionAt(position).key);
   }
 
   /**

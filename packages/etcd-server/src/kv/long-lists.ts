@@ -1,29 +1,52 @@
-/** Sorts and creates lists of millions of items without holding the thread for long. */
+/** Sorts and creates lists of millions of items without holding the thread for long, or filling the heap. */
 import type { Steps } from '@synod/core';
 import { isStepFull } from '@synod/node/internal/tasks';
 
 /** Longer lists create their elements on demand. */
 const eagerLengthMax = 4096;
 
+/** A longer list of numbers is moved out of the heap. For a shorter one, allocating a buffer would take too long. */
+const heapNumbersMax = 64;
+
+/** A growing list of numbers, which are kept outside the heap unless there are few. */
+export class NumberList {
+  length = 0;
+  #numbers: number[] | Float64Array = [];
+
+  push(number: number): void {
+    if (this.length >= heapNumbersMax && this.length === this.#numbers.length) {
+      const grown = new Float64Array(2 * this.length);
+      grown.set(this.#numbers);
+      this.#numbers = grown;
+    }
+    this.#numbers[this.length++] = number;
+  }
+
+  /** Returns the number at an index below `length`. */
+  at(index: number): number {
+    return this.#numbers[index] ?? 0;
+  }
+}
+
 /**
  * Sorts the items with a stable merge sort, and returns the result. Overwrites `items` as working memory.
  *
  * @param bytesOf - Returns how many bytes a comparison with an item may read.
  */
-export function* sortInSteps<Item extends object>(
-  items: Item[],
-  compare: (left: Item, right: Item) => number,
-  bytesOf: (item: Item) => number = () => 0,
-): Steps<Item[]> {
+export function* sortInSteps<List extends object[] | Uint32Array>(
+  items: List,
+  compare: (left: List[number], right: List[number]) => number,
+  bytesOf: (item: List[number]) => number = () => 0,
+): Steps<List> {
   let from = items;
-  let to = items.slice();
+  let to = items.slice() as List;
   for (let width = 1; width < items.length; width *= 2, [from, to] = [to, from]) {
     for (let start = 0; start < items.length; start += 2 * width) {
       const middle = start + width;
       const end = Math.min(start + 2 * width, items.length);
       for (let at = start, left = start, right = middle; at < end; at++) {
-        const first = from[left] as Item;
-        const second = from[right] as Item;
+        const first = from[left] as List[number];
+        const second = from[right] as List[number];
         const takesFirst = right >= end || (left < middle && compare(first, second) <= 0);
         if (takesFirst) left++;
         else right++;

@@ -14,6 +14,7 @@ import {
   writeMembership,
 } from '@synod/core';
 import { entryBytes, entryDataBytesMax, parseInteger, parseKnown, type Resolved } from '@synod/core/toolkit';
+import { memoryShare } from '../resource-limits/process-memory.js';
 
 /** Limits of one node. All have defaults. */
 export interface NodeLimits {
@@ -44,6 +45,12 @@ export interface NodeLimits {
    * Further payloads are dropped. Default 64 MiB.
    */
   readonly stalledBytesMax?: number | undefined;
+  /**
+   * Size in bytes of the committed entries that wait to be applied, at which a node takes no more: a follower drops the
+   * leader's entries and gets them again later, and a leader refuses proposals. Each entry counts 256 bytes extra.
+   * Default 256 MiB, or a quarter of the heap's limit if that is less.
+   */
+  readonly unappliedBytesMax?: number | undefined;
   /**
    * Once the pending messages to a peer reach this size in bytes, they are sent without waiting for more. Default 1
    * MiB.
@@ -125,6 +132,7 @@ export function resolveLimits(limits: NodeLimits, externalLimits: ExternalLimits
     callTimeoutMs: resolve('callTimeoutMs', 5000, 1),
     savesInFlightMax: resolve('savesInFlightMax', 16, 1),
     stalledBytesMax: resolve('stalledBytesMax', 64 * mebibyte, 0),
+    unappliedBytesMax: resolve('unappliedBytesMax', memoryShare(1 / 8, 256 * mebibyte), 1),
     payloadBytesGoal: resolve('payloadBytesGoal', mebibyte, 1),
     applyEntriesMax: resolve('applyEntriesMax', 1000, 1),
     snapshotChunkBytes,

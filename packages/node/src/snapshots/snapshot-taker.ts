@@ -66,7 +66,7 @@ const smallPieceBytesPerTurn = 256 * 1024;
 const cheapSnapshotBytes = 8 * 1024 * 1024;
 
 /** Estimated memory of a log entry without its command, in bytes. */
-const entryOverheadBytes = 256;
+export const entryOverheadBytes = 256;
 
 /** Safety factor for the estimated size of the next snapshot. It allows for accepted commands not yet applied. */
 const snapshotMargin = 9 / 8;

@@ -4,6 +4,7 @@
  * release.
  */
 
+export { tryDescriptors } from './free-descriptors.js';
 export { type LimitedTask, limitTask } from './limit-task.js';
 export { loadCode } from './load-code.js';
 export { sleep } from './sleep.js';

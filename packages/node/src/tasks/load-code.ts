@@ -1,5 +1,6 @@
 /** Loads code on demand, without lasting harm if the process has no file descriptors left. */
 import { SynodError } from '@synod/core';
+import { tryDescriptors } from './free-descriptors.js';
 import { isShortage, typedSystemError } from './system-errors.js';
 
 const loaded = new Set<string>();
@@ -18,29 +19,15 @@ export async function loadCode<Module>(
   load: () => Promise<Module>,
   descriptors = 32,
 ): Promise<Module> {
-  const error = loaded.has(what) ? undefined : tryDescriptors(descriptors);
+  const error = loaded.has(what) ? undefined : tryDescriptors(descriptors).error;
   if (isShortage(error)) throw typedSystemError(error, what);
   const module = await load().catch((cause: unknown) => {
     // A shortage can look like another error, so test again. Without a free descriptor, Node.js cannot open
     // package.json and reports the package as missing.
-    if (!isShortage(cause) && !isShortage(tryDescriptors(descriptors))) throw cause;
+    if (!isShortage(cause) && !isShortage(tryDescriptors(descriptors).error)) throw cause;
     const message = `${what} cannot be loaded (${Object(cause).message}): raise ulimit -n and restart the process, because Node.js remembers a failed import`;
     throw new SynodError({ code: 'SYSTEM_REFUSED', message, cause });
   });
   loaded.add(what);
   return module;
-}
-
-/** Opens the null device several times at once and closes it again. Returns the error, if any. */
-function tryDescriptors(count: number): unknown {
-  if (typeof process !== 'object' || process.getBuiltinModule === undefined || count === 0) return undefined;
-  try {
-    const fs = process.getBuiltinModule('node:fs');
-    const file = fs.openSync(process.platform === 'win32' ? '\\\\.\\nul' : '/dev/null', 'r');
-    const error = tryDescriptors(count - 1);
-    fs.closeSync(file);
-    return error;
-  } catch (error) {
-    return error;
-  }
 }

@@ -1,4 +1,5 @@
 /** Lets command handlers and queries pass the state to `structuredClone`, although they see it through proxies. */
+import { CopyBudget } from './copy-budget.js';
 import { copyPlain } from './plain-data.js';
 
 let isCloning = false;
@@ -16,7 +17,8 @@ export function cloningDrafts<Value>(work: () => Value): Value {
     } catch (error) {
       // A library may have kept this wrapper and called it after `work` ended. Behave like the native function then.
       if (!isCloning) throw error;
-      return copyPlain(value, 'the argument of structuredClone') as typeof value;
+      const subject = 'the argument of structuredClone';
+      return copyPlain(value, subject, 0, new CopyBudget(subject)) as typeof value;
     }
   };
   try {

@@ -7,9 +7,8 @@ import { isStepFull } from '@synod/node/internal/tasks';
 import type { TransactionResult } from '../commands/result.js';
 import type { Transaction } from '../commands/transaction.js';
 import { intervalOf } from '../key-range.js';
-import type { KeyValue } from '../key-value.js';
-import { sortInSteps } from '../long-lists.js';
 import type { KeyValueStore } from './key-value-store.js';
+import { Ranking } from './position-list.js';
 import { matchesFilter, withoutValue } from './range-query.js';
 
 /**
@@ -44,17 +43,19 @@ export function* queryLockKeys(
   const result = yield* run({ ...query, success: [{ ...range, countOnly: true }] });
   const [counted] = result.responses;
   if (!result.succeeded || counted?.type !== 'range') return result;
-  const found: KeyValue[] = [];
+  const found = new Ranking({ isDescending: true });
   for (const { id } of granted) {
     const key = first + id.toString(16);
     const position = end === undefined || key < end ? keys.find(key, result.revision) : undefined;
     const kv = position && withoutValue(position);
     // A contender's key can have been rewritten without its lease.
     if (kv && (kv.lease === id || kv.modRevision > kv.createRevision) && matchesFilter(kv, range))
-      found.push(kv);
+      found.add(position, kv.createRevision);
     if (isStepFull(key.length)) yield;
   }
-  const sorted = yield* sortInSteps(found, (left, right) => right.createRevision - left.createRevision);
-  const kvs = sorted.slice(0, range.limit || undefined);
-  return { ...result, responses: [{ ...counted, kvs, more: kvs.length < sorted.length }] };
+  const limit = range.limit || Number.POSITIVE_INFINITY;
+  const more = found.positions.length > limit;
+  yield* found.keepFirst(limit);
+  const kvs = found.positions.decoded(withoutValue);
+  return { ...result, responses: [{ ...counted, kvs, more }] };
 }
