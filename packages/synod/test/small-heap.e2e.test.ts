@@ -19,6 +19,7 @@ it('oversized copies and floods of calls are refused', async () => {
     fail: 'COMMAND_FAILED',
     query: 'TOO_LARGE',
     smallCalls: ['OVERLOADED', 'ok'],
+    reads: ['OVERLOADED', 'ok'],
     largeCalls: ['OVERLOADED', 'ok'],
     state: { list: [], isCounted: true },
   });

@@ -1,6 +1,7 @@
 /** Counts the application's writes in flight, so that a closing node can let them finish. */
 import type { Clock, NodeId } from '@synod/core';
 import { ClosedError } from '../contracts/errors.js';
+import { floodRefusal } from '../resource-limits/open-call-limit.js';
 import { sleep } from '../tasks/sleep.js';
 
 /** Interval at which a closing node checks whether its writes have finished, in milliseconds. */
@@ -23,6 +24,8 @@ export class OpenWrites {
    */
   run<Value>(write: () => Promise<Value>): Promise<Value> {
     if (this.#refusal !== undefined && this.#retries === 0) return Promise.reject(this.#refusal);
+    const overload = floodRefusal(this.#writes);
+    if (overload !== undefined) return Promise.reject(overload);
     const outcome = write();
     this.#writes++;
     outcome.then(this.#onSettled, this.#onSettled);

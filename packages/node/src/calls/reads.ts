@@ -96,6 +96,8 @@ export class Reads {
   /** The local state contains everything that was committed up to this time. */
   freshMs = Number.NEGATIVE_INFINITY;
   readonly counts = { reads: 0, readBarriers: 0, boundedReadsLocal: 0 };
+  /** Shared by all refused reads, because a flood of errors would exhaust the heap. */
+  #overload: OverloadedError | undefined;
 
   constructor(limits: Limits, tickMs: number, clock: Clock) {
     this.#limits = limits;
@@ -113,8 +115,10 @@ export class Reads {
   read<Value>(query: () => Value, options: ReadOptions): Promise<Value> {
     return new Promise((resolve, reject) => {
       const mode = parseChoice(options?.mode ?? 'index', 'the read mode', modes);
-      if (this.#calls.size >= this.#limits.pendingReadsMax)
-        throw new OverloadedError(`${this.#calls.size} reads are pending, which is the maximum`);
+      if (this.#calls.size >= this.#limits.pendingReadsMax) {
+        this.#overload ??= new OverloadedError(`${this.#calls.size} reads are pending, which is the maximum`);
+        throw this.#overload;
+      }
       parseFunction(query, 'query');
       const answer = () => {
         try {

@@ -41,6 +41,11 @@ export class Retries {
     this.#settled = new WorkQueue(scheduler);
   }
 
+  /** Number of requests that are being attempted, or wait for their next attempt. */
+  get running(): number {
+    return this.#running;
+  }
+
   /** Repeats `attempt` after a temporary error without effect, unless `isLasting`. Implements `ClusterNode.retry`. */
   async run<Value>(
     attempt: (timeoutMs: number) => Promise<Value>,

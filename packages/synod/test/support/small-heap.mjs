@@ -28,12 +28,12 @@ const counted = () => ++accepted && 'ok';
 const take = (input) => node.commands.take(input, { timeoutMs: 60_000 }).then(counted, codeOf);
 
 /** Makes many calls at once, and resolves with their distinct outcomes. */
-function flood(length, input) {
+function flood(length, call) {
   return new Promise((resolve) => {
     const outcomes = new Set();
     let left = length;
     const add = (outcome) => outcomes.add(outcome) && --left === 0 && resolve([...outcomes].sort());
-    for (let count = 0; count < length; count++) void take(input).then(add);
+    for (let count = 0; count < length; count++) void call().then(add);
   });
 }
 
@@ -41,8 +41,10 @@ const outcomes = { input: await take(orders), nested: await take(doubled(40)) };
 for (const name of ['store', 'storeEach', 'result', 'timer', 'clone', 'fail'])
   outcomes[name] = await node.commands[name]().catch(codeOf);
 outcomes.query = await node.read(() => orders).catch(codeOf);
-outcomes.smallCalls = await flood(100_000);
-outcomes.largeCalls = await flood(200, doubled(12));
+outcomes.smallCalls = await flood(100_000, take);
+const read = () => node.read(() => 'ok', { timeoutMs: 60_000 }).catch(codeOf);
+outcomes.reads = await flood(100_000, read);
+outcomes.largeCalls = await flood(200, () => take(doubled(12)));
 outcomes.state = await node.read(({ list, calls }) => ({ list, isCounted: calls === accepted }));
 console.log(JSON.stringify(outcomes));
 await node.close();
