@@ -10,8 +10,10 @@ const command = new Uint8Array(1000).fill(1);
 /** Does not finish its next command while it is held. */
 class HeldCounter extends Counter {
   isHeld = false;
+  hasBegun = false;
 
   *applyInSteps(index: number, data: Uint8Array): Steps<Count> {
+    this.hasBegun = true;
     while (this.isHeld) yield;
     return this.apply(index, data);
   }
@@ -46,7 +48,7 @@ describe.each(engineNames)('with %s', (name) => {
   it('a leader refuses proposals at the limit, and applies those that it has accepted', async () => {
     const { leader, counter } = await openCluster(1);
     const accepted = Array.from({ length: 10 }, () => leader.propose(command));
-    await eventually(() => leader.status().engine.commitIndex >= 10);
+    await eventually(() => counter.hasBegun && leader.status().engine.commitIndex >= 10);
     await expect(leader.propose(command)).rejects.toMatchObject({ code: 'OVERLOADED', effect: 'none' });
     counter.isHeld = false;
     await Promise.all(accepted);

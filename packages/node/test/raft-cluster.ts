@@ -5,7 +5,7 @@ import type { RaftLimits } from '@synod/raft';
 import type { NodeEvent } from '../src/index.js';
 import type { InternalNode } from '../src/internal.js';
 import { type Count, Counter } from './counter.js';
-import { engines } from './engines.js';
+import { engines, type TestEngine } from './engines.js';
 import { openTestNode, type TestSettings } from './open-node.js';
 
 /** One running node. */
@@ -18,6 +18,8 @@ export interface TestNode {
 /** Settings of a test cluster. */
 export interface TestClusterOptions extends TestSettings {
   readonly raft?: RaftLimits;
+  /** Default: Raft with the limits `raft`. */
+  readonly engine?: TestEngine;
   readonly padding?: number;
   readonly network?: ConstructorParameters<typeof MemoryNetwork>[0];
   /** Creates the state machine of a node. Default: a counter. */

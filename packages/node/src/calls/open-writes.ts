@@ -1,8 +1,8 @@
 /** Counts the application's writes in flight, so that a closing node can let them finish. */
 import type { Clock, NodeId } from '@synod/core';
 import { ClosedError } from '../contracts/errors.js';
-import { floodRefusal } from '../resource-limits/open-call-limit.js';
 import { sleep } from '../tasks/sleep.js';
+import type { FloodLimit } from './flood-limit.js';
 
 /** Interval at which a closing node checks whether its writes have finished, in milliseconds. */
 const pollMs = 5;
@@ -10,12 +10,14 @@ const pollMs = 5;
 /** The open calls of `submit`, `propose` and `retry` on one node, and the writes that peers have forwarded to it. */
 export class OpenWrites {
   readonly #id: NodeId;
+  readonly #limit: FloodLimit;
   #writes = 0;
   #retries = 0;
   #refusal: ClosedError | undefined;
 
-  constructor(id: NodeId) {
+  constructor(id: NodeId, limit: FloodLimit) {
     this.#id = id;
+    this.#limit = limit;
   }
 
   /**
@@ -24,7 +26,7 @@ export class OpenWrites {
    */
   run<Value>(write: () => Promise<Value>): Promise<Value> {
     if (this.#refusal !== undefined && this.#retries === 0) return Promise.reject(this.#refusal);
-    const overload = floodRefusal(this.#writes);
+    const overload = this.#limit.refusal(this.#writes);
     if (overload !== undefined) return Promise.reject(overload);
     const outcome = write();
     this.#writes++;

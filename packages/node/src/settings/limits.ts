@@ -14,7 +14,6 @@ import {
   writeMembership,
 } from '@synod/core';
 import { entryBytes, entryDataBytesMax, parseInteger, parseKnown, type Resolved } from '@synod/core/toolkit';
-import { memoryShare } from '../resource-limits/process-memory.js';
 
 /** Limits of one node. All have defaults. */
 export interface NodeLimits {
@@ -107,7 +106,11 @@ const payloadBytesMin = 768;
  *
  * @throws InvalidArgumentError that names the first limit that is out of range, or two that are incompatible.
  */
-export function resolveLimits(limits: NodeLimits, externalLimits: ExternalLimits = noExternalLimits): Limits {
+export function resolveLimits(
+  limits: NodeLimits,
+  externalLimits: ExternalLimits = noExternalLimits,
+  heapBytes = Number.POSITIVE_INFINITY,
+): Limits {
   const resolve = (name: keyof NodeLimits, defaultValue: number, least: number, most?: number) =>
     parseInteger(limits[name] ?? defaultValue, name, least, most);
   const commandBytesMax = resolveCommandBytes(limits, externalLimits);
@@ -132,7 +135,7 @@ export function resolveLimits(limits: NodeLimits, externalLimits: ExternalLimits
     callTimeoutMs: resolve('callTimeoutMs', 5000, 1),
     savesInFlightMax: resolve('savesInFlightMax', 16, 1),
     stalledBytesMax: resolve('stalledBytesMax', 64 * mebibyte, 0),
-    unappliedBytesMax: resolve('unappliedBytesMax', memoryShare(1 / 8, 256 * mebibyte), 1),
+    unappliedBytesMax: resolve('unappliedBytesMax', Math.min(Math.floor(heapBytes / 4), 256 * mebibyte), 1),
     payloadBytesGoal: resolve('payloadBytesGoal', mebibyte, 1),
     applyEntriesMax: resolve('applyEntriesMax', 1000, 1),
     snapshotChunkBytes,
