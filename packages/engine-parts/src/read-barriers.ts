@@ -107,7 +107,7 @@ export class ReadBarriers {
   expireForwarded(ticks: number): readonly ReadContext[] {
     const expired: ReadContext[] = [];
     for (const reads of this.#forwarded) {
-      if (++reads.silentTicks > ticks) expired.push(...reads.contexts);
+      if (++reads.silentTicks > ticks) for (const context of reads.contexts) expired.push(context);
     }
     if (expired.length > 0) this.#forwarded = this.#forwarded.filter((reads) => reads.silentTicks <= ticks);
     return expired;

@@ -89,7 +89,7 @@ export function answerQuorumReads(state: PaxosState): void {
   const left: QuorumRound[] = [];
   for (const round of quorumReads.rounds) {
     const isChanged = memberships.latest.index !== round.membershipIndex;
-    if (isChanged) quorumReads.waiting.push(...round.contexts);
+    if (isChanged) quorumReads.waiting = quorumReads.waiting.concat(round.contexts);
     else if (round.through === undefined || round.through > commitIndex) left.push(round);
     else {
       report(state, { type: 'readConfirmed', index: round.through, reads: round.contexts.length });
@@ -103,7 +103,7 @@ export function answerQuorumReads(state: PaxosState): void {
 export function expireQuorumReads({ quorumReads, settings }: PaxosState): readonly ReadContext[] {
   const expired: ReadContext[] = [];
   for (const round of quorumReads.rounds)
-    if (++round.ticks > settings.electionTicks) expired.push(...round.contexts);
+    if (++round.ticks > settings.electionTicks) for (const context of round.contexts) expired.push(context);
   if (expired.length > 0)
     quorumReads.rounds = quorumReads.rounds.filter(({ ticks }) => ticks <= settings.electionTicks);
   return expired;
