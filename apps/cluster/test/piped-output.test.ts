@@ -45,6 +45,11 @@ beforeAll(async () => {
 
 afterAll(cleanUp);
 
+it('put refuses an input that has no end', async () => {
+  const { stderr } = await run('yes | "$NODE" "$SYNOD" put endless -');
+  expect(stderr).toContain('TOO_LARGE: standard input has more than 32');
+});
+
 describe('output to a pipe', () => {
   it('is complete if the reader is slow', async () => {
     const { code, stdout } = await run('"$NODE" "$SYNOD" get large | (sleep 1; cat)');

@@ -1,4 +1,5 @@
 /** Descriptions of arbitrary values for error messages. No function here throws, whatever the value is. */
+import { printableLine } from './printed-text.js';
 
 /** Maximum length of a quoted string, in UTF-16 code units. */
 const quotedUnitsMax = 100;
@@ -14,8 +15,8 @@ export function describeValue(value: unknown): string {
   switch (typeof value) {
     case 'string':
       return value.length <= quotedUnitsMax
-        ? JSON.stringify(value)
-        : `a string of ${value.length} characters that begins with ${JSON.stringify(value.slice(0, quotedUnitsMax))}`;
+        ? describeContent(value)
+        : `a string of ${value.length} characters that begins with ${describeContent(value.slice(0, quotedUnitsMax))}`;
     case 'bigint':
       return `the bigint ${value}`;
     case 'symbol':
@@ -37,7 +38,7 @@ export function describeValue(value: unknown): string {
  */
 export function describeContent(value: unknown): string {
   try {
-    return JSON.stringify(value) ?? describeValue(value);
+    return printableLine(JSON.stringify(value) ?? describeValue(value));
   } catch {
     return describeValue(value);
   }

@@ -1,6 +1,7 @@
 /** Writes to the output of the application's process, without ending the process if the output is closed. */
 import { describeAsyncValue } from './checks/callback-guard.js';
 import { describeStack, describeThrown } from './describe-value.js';
+import { printableLine } from './printed-text.js';
 
 type Output = 'stdout' | 'stderr';
 
@@ -21,12 +22,14 @@ export function emitWarning(
   message: string,
   options?: { type?: string; code?: string; detail?: string | undefined },
 ): void {
+  const line = printableLine(message);
+  const detail = options?.detail?.split('\n').map(printableLine).join('\n');
   try {
-    if (typeof process !== 'object' || process.emitWarning === undefined) console.warn(message);
-    else process.emitWarning(message, { type: 'SynodWarning', ...options });
+    if (typeof process !== 'object' || process.emitWarning === undefined) console.warn(line);
+    else process.emitWarning(line, { type: 'SynodWarning', ...options, ...(detail && { detail }) });
   } catch {
     // Node.js cannot create a warning if `Error.prototype` is frozen.
-    console.warn(message);
+    console.warn(line);
   }
   ignoreWriteErrors('stderr');
 }
@@ -56,9 +59,9 @@ export function guarded<Input = void>(what: string, task: (input: Input) => unkn
   };
 }
 
-/** Like `console.log`, but a closed standard output does not end the process. */
+/** Prints a text as one line. Unlike with `console.log`, a closed standard output does not end the process. */
 export function printLine(line: string): void {
-  console.log(line);
+  console.log(printableLine(line));
   ignoreWriteErrors('stdout');
 }
 

@@ -1,10 +1,11 @@
 #!/usr/bin/env node
-/** The command `npx @synod/etcd-server`: runs an in-memory cluster until it is interrupted or a given command ends. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { EngineKind } from '@synod/core';
+/** The command `npx @synod/etcd-server`: runs an in-memory cluster until it is interrupted or a given command ends. */
+import { printableLine } from '@synod/core/toolkit';
 import { ListenError } from './http/listeners.js';
 import { startEtcd } from './start-etcd.js';
 
@@ -28,7 +29,8 @@ For durable data and etcd's own flags, use "synod etcd" from @synod/cluster.`;
 const signals = ['SIGINT', 'SIGTERM'] as const;
 
 process.exitCode = await run().catch((error: NodeJS.ErrnoException) => {
-  console.error(`error: ${describe(error)}`);
+  console.error(`error: ${printableLine(describe(error))}`);
+  if (error.code === 'ERR_PARSE_ARGS_UNKNOWN_OPTION') console.error(`\n${help}`);
   return /^(INVALID_ARGUMENT|ERR_PARSE_ARGS)/.test(error.code ?? '') ? 2 : 1;
 });
 
@@ -92,6 +94,6 @@ function describe(error: NodeJS.ErrnoException): string {
   const { code, message, path } = error;
   if (error instanceof ListenError) return error.messageFor('--port');
   if (code === 'ENOENT') return `the command ${path} was not found`;
-  if (code === 'ERR_PARSE_ARGS_UNKNOWN_OPTION') return `${message.split('. ')[0]}\n\n${help}`;
+  if (code === 'ERR_PARSE_ARGS_UNKNOWN_OPTION') return message.split('. ')[0] ?? message;
   return message;
 }

@@ -4,7 +4,7 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvariantViolation } from '@synod/core';
-import { describeThrown, invariant } from '@synod/core/toolkit';
+import { describeThrown, invariant, shellWord } from '@synod/core/toolkit';
 import type { LogDocument, NodeStatusDocument } from '@synod/telemetry';
 import { formatAmount, noticeInLine } from '@synod/telemetry/internal';
 import type { Command } from 'commander';
@@ -25,7 +25,7 @@ import {
 import type { NodeOutput } from '../local/node-process.js';
 import { formatTerm } from './format-term.js';
 import { shutdownRequested } from './shutdown-signal.js';
-import { failure, paint, paintFor, printLine, printNotices } from './terminal.js';
+import { failure, paint, paintFor, printLine, printMessage, printNotices } from './terminal.js';
 
 interface DemoFlags extends Omit<ClusterFlags, 'data'> {
   readonly data?: string;
@@ -93,7 +93,8 @@ async function runDemo(flags: DemoFlags): Promise<void> {
     let isStopping = false;
     const onDelay: OnDelay = (error) => {
       if (flags.smoke || isStopping || error instanceof InvariantViolation) throw error;
-      process.stderr.write(`${describeThrown(error)}\nThe demo continues at ${cluster.gateway.url}\n`);
+      printMessage(describeThrown(error));
+      printMessage(`The demo continues at ${cluster.gateway.url}`);
     };
     try {
       await Promise.race([show(cluster, flags, onDelay), requested]);
@@ -113,11 +114,11 @@ function outputOf(kind: 'node' | 'worker', flags: DemoFlags): NodeOutput {
   return {
     onLine: (id, line) => {
       const shown = flags.verbose ? line : noticeInLine(line);
-      if (shown !== undefined) process.stderr.write(`${dim(`[${id}]`)} ${shown}\n`);
+      if (shown !== undefined) printMessage(`${dim(`[${id}]`)} ${shown}`);
     },
     onUnexpectedExit: (id, { message, code }) => {
       const ended = code === undefined ? '' : ` with exit code ${code}`;
-      process.stderr.write(`${red(`${kind} ${id} ended${ended}`)}: ${message}\n`);
+      printMessage(`${red(`${kind} ${id} ended${ended}`)}: ${message}`);
     },
   };
 }
@@ -352,10 +353,11 @@ function printUsage(cluster: LocalCluster, { bare, allowFaults, data }: DemoFlag
 
 function printAddresses({ gateway, identity, clientUrls }: LocalCluster, allowsFaults: boolean): void {
   for (const [id, url] of clientUrls) printLine(`  node ${id.padEnd(5)} ${url}`);
-  printLine(`  write      curl -X PUT --data-binary green ${gateway.url}/v1/kv/colour`);
-  printLine(`  read       curl ${gateway.url}/v1/kv/colour`);
+  const key = shellWord(`${gateway.url}/v1/kv/colour`);
+  printLine(`  write      curl -X PUT --data-binary green ${key}`);
+  printLine(`  read       curl ${key}`);
   if (!allowsFaults) return;
-  const kill = `curl -X POST ${gateway.url}/v1/faults/${identity.nodes[0]}/kill`;
+  const kill = `curl -X POST ${shellWord(`${gateway.url}/v1/faults/${identity.nodes[0]}/kill`)}`;
   printLine(`  kill       ${kill}    ${paint.dim('(and …/restart)')}`);
 }
 

@@ -1,19 +1,21 @@
 /** `synod put`, `synod get` and `synod del`: write, read and delete keys. */
 
-import { buffer } from 'node:stream/consumers';
 import { InvalidArgumentError } from '@synod/core';
 import type { DeleteDocument, RangeDocument } from '@synod/telemetry/internal';
-import { formatAmount } from '@synod/telemetry/internal';
+import { formatAmount, formatBytes } from '@synod/telemetry/internal';
 import { type Command, Option } from 'commander';
 import type { RestClient } from '../api/rest-client.js';
 import { addEndpointFlags, type EndpointFlags, requestOnce, withClient } from './endpoint.js';
-import { outputDrained, paint, printLine, writeOutput } from './terminal.js';
+import { failure, outputDrained, paint, printLine, printLines, writeOutput } from './terminal.js';
 
 interface KeyFlags extends EndpointFlags {
   readonly stale?: boolean;
   readonly prefix?: boolean;
   readonly keysOnly?: boolean;
 }
+
+/** The upper limit of the setting `requestBytesMax`. */
+const valueBytesMax = 32 * 2 ** 20;
 
 /** Adds the three commands. */
 export function addKeyCommands(program: Command): void {
@@ -44,9 +46,25 @@ export function addKeyCommands(program: Command): void {
 }
 
 async function put(key: string, value: string, flags: EndpointFlags): Promise<void> {
-  const bytes = value === '-' ? await buffer(process.stdin) : Buffer.from(value);
+  const bytes = value === '-' ? await readValue() : Buffer.from(value);
   const { document, node } = await withClient(flags, (client) => client.put(key, bytes));
   printLine(`ok ${note(`revision ${document.revision}, committed by ${node}`)}`);
+}
+
+/** Reads standard input. Stops as soon as no node could accept the value, because the input may have no end. */
+async function readValue(): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes > valueBytesMax)
+      throw failure(
+        'TOO_LARGE',
+        `standard input has more than ${formatBytes(valueBytesMax)}, the highest possible --request-bytes-max: store large values in parts`,
+      );
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
 }
 
 async function get(key: string, flags: KeyFlags): Promise<void> {
@@ -58,10 +76,11 @@ async function get(key: string, flags: KeyFlags): Promise<void> {
   if (flags.prefix === true) return await withClient(flags, (client) => list(client, key, flags));
   const { document, node } = await withClient(flags, (client) => client.get(key, consistency));
   if (flags.json === true) return printLine(JSON.stringify({ ...document, node }));
-  // Prints the value unchanged, so that it can be redirected to a file. The extra line is only for terminals.
-  writeOutput(Buffer.from(document.valueBase64, 'base64'));
-  if (process.stdout.isTTY)
-    printLine(`\n${note(`revision ${document.modRevision}, ${consistency}, answered by ${node}`)}`);
+  const value = Buffer.from(document.valueBase64, 'base64');
+  // A file or pipe gets the value unchanged. A terminal would execute the control characters in it.
+  if (!process.stdout.isTTY) return writeOutput(value);
+  printLines(value.toString().split(/\r?\n/));
+  printLine(note(`revision ${document.modRevision}, ${consistency}, answered by ${node}`));
 }
 
 /** Prints the keys with a prefix. They are read in pages, and each page may come from a different revision. */
@@ -72,6 +91,8 @@ async function list(client: RestClient, prefix: string, { keysOnly = false, json
     for (const each of keys) {
       const fields = 'valueBase64' in each ? [each.keyBase64, each.valueBase64] : [each.keyBase64];
       if (json) printLine(JSON.stringify(each));
+      else if (process.stdout.isTTY)
+        printLines(fields.map((field) => Buffer.from(field, 'base64').toString()));
       else writeOutput(Buffer.from(`${fields.map(atob).join('\n')}\n`, 'latin1'));
       query.set('afterBase64', each.keyBase64);
     }

@@ -29,9 +29,8 @@ export function addSpaceCommands(program: Command): void {
 async function alarm(action: string | undefined, flags: EndpointFlags): Promise<void> {
   const [method, state] = action === 'disarm' ? ['DELETE', 'disarmed'] : ['GET', 'active'];
   const { alarms } = (await requestOnce<AlarmsDocument>(flags, method, '/v1/alarms', 'alarms')).document;
-  printLine(
-    alarms.map(({ type, node }) => `${type} of ${node}: ${state}`).join('\n') || 'no alarm is active',
-  );
+  for (const { type, node } of alarms) printLine(`${type} of ${node}: ${state}`);
+  if (alarms.length === 0) printLine('no alarm is active');
 }
 
 async function compact(revision: string | undefined, flags: EndpointFlags): Promise<void> {

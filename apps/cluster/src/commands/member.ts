@@ -8,7 +8,7 @@ import type { Command } from 'commander';
 import { parseUrl } from '../addresses.js';
 import type { RestClient } from '../api/rest-client.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './endpoint.js';
-import { failure, printLine, printTable } from './terminal.js';
+import { failure, printJson, printMessage, printTable } from './terminal.js';
 
 interface ChangeFlags extends EndpointFlags {
   readonly waitS: string;
@@ -116,13 +116,13 @@ async function complete(client: RestClient, request: Change, waitS: number): Pro
       throw failure('TIMED_OUT', message);
     }
     const withoutNumbers = waitsFor.replaceAll(/\d+/g, '#');
-    if (withoutNumbers !== printed) process.stderr.write(`waiting: ${waitsFor}\n`);
+    if (withoutNumbers !== printed) printMessage(`waiting: ${waitsFor}`);
     printed = withoutNumbers;
   }
 }
 
 function print(document: MembersDocument, flags: EndpointFlags): void {
-  if (flags.json === true) return printLine(JSON.stringify(document, null, 2));
+  if (flags.json === true) return printJson(document);
   const rows = document.members.map(({ id, role, peerUrl = '-', clientUrl = '-' }) => [
     id,
     id === document.leader ? 'leader' : role,
@@ -132,5 +132,5 @@ function print(document: MembersDocument, flags: EndpointFlags): void {
   printTable([['node', 'role', 'peers', 'clients'], ...rows]);
   const { waitsFor } = document;
   if (waitsFor !== undefined)
-    process.stderr.write(`pending: ${waitsFor}. Do not stop a removed voter until the change is complete\n`);
+    printMessage(`pending: ${waitsFor}. Do not stop a removed voter until the change is complete`);
 }

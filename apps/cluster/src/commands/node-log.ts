@@ -1,6 +1,8 @@
 /** The log of `synod node` and `synod etcd`. */
+
 import * as fs from 'node:fs';
 import { InvalidArgumentError } from '@synod/core';
+import { printableLine } from '@synod/core/toolkit';
 import { ownerOnly } from '@synod/storage-wal';
 import {
   describeCauses,
@@ -14,7 +16,7 @@ import {
 } from '@synod/telemetry/internal';
 import type { Flags } from '../config/flags.js';
 
-import { printLine } from './terminal.js';
+import { printLine, printMessage } from './terminal.js';
 
 /** Formats of a log line, by command. `synod etcd` uses formats similar to etcd's. */
 const layouts: Record<Flags['program'], Record<'text' | 'json', typeof formatText>> = {
@@ -43,8 +45,9 @@ export class NodeLog {
 
   /** Writes an event, if its level is enabled. */
   write(event: FeedEvent, line: ReturnType<typeof logLineOf> = logLineOf(event.event)): void {
-    if (isEnabled(line.level, this.threshold))
-      for (const write of this.#outputs) write(this.#format(event, line));
+    if (!isEnabled(line.level, this.threshold)) return;
+    const text = printableLine(this.#format(event, line));
+    for (const write of this.#outputs) write(text);
   }
 
   /** Writes a message of the command itself. */
@@ -54,8 +57,7 @@ export class NodeLog {
 }
 
 function openOutput(name: string): (line: string) => void {
-  const toStderr = (line: string) => void process.stderr.write(`${line}\n`);
-  if (['default', 'stderr', 'systemd/journal'].includes(name)) return toStderr;
+  if (['default', 'stderr', 'systemd/journal'].includes(name)) return printMessage;
   if (name === 'stdout') return printLine;
   let descriptor: number;
   try {
@@ -68,7 +70,7 @@ function openOutput(name: string): (line: string) => void {
       fs.writeSync(descriptor, `${line}\n`);
     } catch {
       // Fall back to standard error, so that a full disk does not stop the node.
-      toStderr(line);
+      printMessage(line);
     }
   };
 }

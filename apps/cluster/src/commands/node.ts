@@ -14,7 +14,7 @@ import type { NodeOptions } from '../node/node-options.js';
 import { version } from '../version.js';
 import { NodeLog } from './node-log.js';
 import { shutdownRequested } from './shutdown-signal.js';
-import { printLine } from './terminal.js';
+import { printLines } from './terminal.js';
 
 /**
  * Maximum time for closing a node, in milliseconds. After this time, the process exits anyway; acknowledged data is
@@ -30,9 +30,10 @@ const closeTimeoutMs = 4_000;
  */
 export async function runNodeCommand(program: NodeCommand, args: readonly string[]): Promise<void> {
   const flags = await readFlags(program, args, process.env);
-  if (flags.request === 'help') return printLine((await import('../config/help.js')).helpText(program));
+  if (flags.request === 'help')
+    return printLines((await import('../config/help.js')).helpText(program).split('\n'));
   if (flags.request === 'version')
-    return printLine(`etcd Version: ${flags.settings.reportedVersion}\nSynod Version: ${version}`);
+    return printLines([`etcd Version: ${flags.settings.reportedVersion}`, `Synod Version: ${version}`]);
   // A programming error ends the process with a stack trace. The reason is also sent to the parent process.
   process.once('uncaughtExceptionMonitor', (error) =>
     report({ type: 'failed', message: error.stack ?? String(error) }),

@@ -14,7 +14,7 @@ import {
   replayRecordings,
 } from '../offline/recording-reader.js';
 import { addEndpointFlags, downloadFrom, type EndpointFlags } from './endpoint.js';
-import { failure, paint, printLine } from './terminal.js';
+import { failure, paint, printLine, printLines, printMessage } from './terminal.js';
 
 interface ReplayFlags {
   readonly all?: boolean;
@@ -115,7 +115,8 @@ function replay(paths: readonly string[], flags: ReplayFlags): void {
     printLine(
       `${[...files.keys()][file]}: skipped ${length} bytes at offset ${offset}: the block is ${reason}`,
     );
-  if (divergence !== undefined) printLine(paint.red(names.inText(describeDivergence(divergence))));
+  if (divergence !== undefined)
+    printLines(describeDivergence(divergence).map((line) => paint.red(names.inText(line))));
   else if (comparedIndexes > 0) printLine(`store hashes match; log indexes compared: ${comparedIndexes}`);
   else printLine('store hashes were not compared: no two runs recorded one for the same log index');
   const differing = runs.filter(({ difference }) => difference !== undefined).length;
@@ -140,5 +141,5 @@ function parseSteps(text: string): readonly [number, number] {
 }
 
 function warn(message: string): void {
-  process.stderr.write(`warning: ${message}\n`);
+  printMessage(`warning: ${message}`);
 }

@@ -7,7 +7,7 @@ import type { RestClient } from '../api/rest-client.js';
 import type { ClusterDocument, NodeViewDocument } from '../api/rest-documents.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './endpoint.js';
 import { formatTerm } from './format-term.js';
-import { paint, printLine, printTable } from './terminal.js';
+import { paint, printJson, printLine, printTable } from './terminal.js';
 
 /** Adds the command. */
 export function addStatusCommand(program: Command): void {
@@ -22,7 +22,7 @@ export function addStatusCommand(program: Command): void {
 async function status(flags: EndpointFlags): Promise<void> {
   await withClient(flags, async (client) => {
     const response = await readStatus(client);
-    if (flags.json === true) printLine(JSON.stringify(response, null, 2));
+    if (flags.json === true) printJson(response);
     else if ('nodes' in response) print(response, response.nodes);
     else {
       const { id, cluster, engine } = response;

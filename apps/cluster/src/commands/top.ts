@@ -1,5 +1,7 @@
 /** `synod top`: a live view of the nodes, and of the problems that `synod explain` finds. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { printableLine } from '@synod/core/toolkit';
 import { parseIntegerText } from '@synod/etcd-server/internal/http';
 import type { ExplainDocument, NodeSummary } from '@synod/telemetry';
 import { describeCauses, formatBytes, formatDuration } from '@synod/telemetry/internal';
@@ -9,7 +11,7 @@ import type { RestClient } from '../api/rest-client.js';
 import { addEndpointFlags, type EndpointFlags, withClient } from './endpoint.js';
 import { readDiagnosis } from './explain.js';
 import { shutdownRequested } from './shutdown-signal.js';
-import { alignColumns, printLine, writeOutput } from './terminal.js';
+import { alignColumns, printLines, writeOutput } from './terminal.js';
 
 /**
  * xterm control sequences that switch to the alternate screen and hide the cursor, switch back, and clear the screen.
@@ -38,7 +40,7 @@ async function top(flags: EndpointFlags & { readonly intervalMs: string }): Prom
     const first = await readDiagnosis(client);
     if (process.stdout.isTTY && process.env.TERM !== 'dumb') return await watch(client, first, intervalMs);
     await sleep(intervalMs);
-    printLine(linesOf(await readDiagnosis(client), first).join('\n'));
+    printLines(linesOf(await readDiagnosis(client), first));
   });
 }
 
@@ -50,7 +52,9 @@ async function watch(client: RestClient, first: ExplainDocument, intervalMs: num
     // Breaks lines at a space if possible.
     const fitting = `.{1,${process.stdout.columns || 80}}`;
     const wrap = new RegExp(`${fitting}(?= |$)|${fitting}|^$`, 'g');
-    const visible = lines.flatMap((line) => line.match(wrap) ?? []).slice(0, (process.stdout.rows || 24) - 1);
+    const visible = lines
+      .flatMap((line) => printableLine(line).match(wrap) ?? [])
+      .slice(0, (process.stdout.rows || 24) - 1);
     writeOutput(`${screen.clear}${visible.join('\n')}\nq quits`);
   };
   const refresh = async (): Promise<void> => {

@@ -8,7 +8,7 @@ import { type ClearMarkOptions, clearMark } from '@synod/node/system';
 import { inspectWal, useWalDirectory, type WalInspection } from '@synod/storage-wal';
 import type { Command } from 'commander';
 import { dumpDocuments, dumpLines, inspectionLines } from '../offline/wal-report.js';
-import { failure, outputDrained, printLine } from './terminal.js';
+import { failure, outputDrained, printJson, printLine, printLines } from './terminal.js';
 
 interface VerifyFlags {
   readonly json?: boolean;
@@ -87,14 +87,14 @@ function addClearMark(wal: Command): void {
       const outcome = acceptDataLoss
         ? 'The mark was removed.'
         : 'Nothing was changed. Use --accept-data-loss to remove the mark.';
-      printLine(`Mark: ${mark}\n\n${clearMarkRisk}\n\n${outcome}`);
+      printLines([`Mark: ${mark}`, '', ...clearMarkRisk.split('\n'), '', outcome]);
     });
 }
 
 async function verify(directory: string, flags: VerifyFlags): Promise<void> {
   const inspection = await useWalDirectory(directory, (fileSystem) => inspectWal(fileSystem));
   const names = await MemberNames.read(directory);
-  if (flags.json === true) printLine(JSON.stringify(documentOf(inspection), null, 2));
+  if (flags.json === true) printJson(documentOf(inspection));
   else
     for (const line of inspectionLines(inspection)) printLine(withDirectory(names.inText(line), directory));
   failUnlessIntact(directory, inspection);

@@ -127,7 +127,7 @@ function replayWithLines<Message extends EngineMessage>(
       const add = (text: string) =>
         lines.push({
           atUs,
-          text: `${run.node}.${run.run} step ${step}  ${printable(text)}`,
+          text: `${run.node}.${run.run} step ${step}  ${text}`,
         });
       if (record.type === 'state') hashCounts.set(record.index, (hashCounts.get(record.index) ?? 0) + 1);
       if (record.type === 'note' && includes('note') && !record.text.startsWith(namesNote))
@@ -155,11 +155,11 @@ export function describeRun(run: RecordedRun & ReplayedRun, runs: readonly Recor
   const { node, firstStep, lastStep, checks, end, fingerprint, difference } = run;
   const name = `${node} run ${run.run}`;
   if (difference !== undefined)
-    return `${name}: first difference at step ${difference.step}: ${printable(difference.description)}`;
+    return `${name}: first difference at step ${difference.step}: ${difference.description}`;
   const ended =
     end === undefined
       ? describeOpenEnd(run, runs[runs.indexOf(run) + 1])
-      : `${end.failed ? 'the engine failed' : 'ended'}: ${printable(end.reason)}`;
+      : `${end.failed ? 'the engine failed' : 'ended'}: ${end.reason}`;
   return `${name}: steps ${firstStep} to ${lastStep} match; fingerprints compared: ${checks}, last ${fingerprint ?? 'none'}; ${ended}`;
 }
 
@@ -170,15 +170,8 @@ function describeOpenEnd({ node, run }: RecordedRun, next: RecordedRun | undefin
 }
 
 /** Describes where replicas first differ, with one line per replica. */
-export function describeDivergence({ index, equalIndex, replicas }: Divergence): string {
+export function describeDivergence({ index, equalIndex, replicas }: Divergence): readonly string[] {
   const before = equalIndex === undefined ? '' : ` (they were equal at index ${equalIndex})`;
-  const hashes = replicas.map(
-    ({ node, run, step, hash }) => `  ${node} run ${run}, step ${step}: ${printable(hash)}`,
-  );
-  return [`the stores first differ at log index ${index}${before}:`, ...hashes].join('\n');
-}
-
-/** Replaces control characters, so that a text from a file cannot control the terminal. */
-function printable(text: string): string {
-  return text.replaceAll(/\p{Cc}+/gu, ' ');
+  const hashes = replicas.map(({ node, run, step, hash }) => `  ${node} run ${run}, step ${step}: ${hash}`);
+  return [`the stores first differ at log index ${index}${before}:`, ...hashes];
 }

@@ -1,5 +1,7 @@
 /** Rewrites the errors of a node so that their advice names settings as the caller spells them. */
+
 import { isSynodError, type NodeId, SynodError } from '@synod/core';
+import { shellWord } from '@synod/core/toolkit';
 import { TransportListenError } from '@synod/transport-ws';
 import { IdentityMismatchError } from '../contracts/errors.js';
 import type { Program } from '../settings/setting.js';
@@ -57,7 +59,7 @@ function adviceOn(error: SynodError, caller: NodeCaller): string | undefined {
 
 /** Replaces `DIR` in the storage's `recover-quorum` advice with the real path, which the storage does not know. */
 export function withDirectory(advice: string, directory: string): string {
-  return advice.replace('recover-quorum --data DIR', () => `recover-quorum --data ${directory}`);
+  return advice.replace('recover-quorum --data DIR', () => `recover-quorum --data ${shellWord(directory)}`);
 }
 
 function adviceOnIdentity(
