@@ -9,6 +9,11 @@ import { measureEmbedded } from './embedded.js';
 import { measureEngines } from './engine.js';
 import { measureBesideEtcd, measureLargeStore } from './etcd.js';
 import { measureFailover } from './failover.js';
+import { clientCases } from './growth/client-cases.js';
+import { gatewayCases } from './growth/gateway-cases.js';
+import { machineCases } from './growth/machine-cases.js';
+import { measureGrowth } from './growth/measure-growth.js';
+import { packageCases } from './growth/package-cases.js';
 import type { BenchOptions } from './harness.js';
 import { balancer } from './packages/balancer.js';
 import { type Comparison, compare } from './packages/comparison.js';
@@ -41,6 +46,16 @@ const parts: Readonly<Record<string, Part>> = {
     measure: measureBesideEtcd,
   },
   growth: {
+    title:
+      'Growth: CPU time for each item, and memory for each unit of size, at a usual size and at ten times that',
+    measure: async (options) => [
+      await measureGrowth(
+        { ...packageCases, synod: machineCases, 'etcd-client': clientCases, gateway: gatewayCases },
+        options,
+      ),
+    ],
+  },
+  'large-store': {
     title: 'Large store: `synod etcd`, three processes, 256 puts in flight',
     measure: measureLargeStore,
   },
@@ -72,15 +87,15 @@ const parts: Readonly<Record<string, Part>> = {
   },
 };
 const names = Object.keys(parts);
-/** `growth` does not run by default, because it takes minutes and several gigabytes of memory. */
-const defaultNames = names.filter((name) => name !== 'growth');
+/** These two do not run by default, because they take minutes. `large-store` also needs several gigabytes of memory. */
+const defaultNames = names.filter((name) => name !== 'growth' && name !== 'large-store');
 
 /** The subcommand `bench`. */
 export const command = new Command('bench')
   .description(
     'Measures Synod on this machine. All results come from the same run, so that they are comparable.',
   )
-  .option('--seconds <n>', 'duration of each measurement, except in etcd and growth', parseSeconds, 3)
+  .option('--seconds <n>', 'duration of each measurement, except in etcd and large-store', parseSeconds, 3)
   .option('--only <parts>', `comma-separated: ${names.join(', ')}`, someOf(names), defaultNames)
   .option('--data <dir>', 'directory for durable data, on the disk to measure', os.tmpdir())
   .option('--etcd <program>', 'the etcd to compare with (default: the one in the PATH, if any)')

@@ -1,0 +1,81 @@
+/** The growth of the client and the store. Both run in this process, so a row has the costs of both. */
+import { type Client, connect } from '@synod/etcd-client';
+import { startEtcd } from '@synod/etcd-server';
+import { concurrently } from '../../measuring.js';
+import { type GrowthCase, numbered, type Subject } from './measure-growth.js';
+
+type Prepare = (client: Client, size: number, closed: AbortSignal) => Promise<Subject>;
+
+function onStore(item: string, grows: string, size: number, prepare: Prepare): GrowthCase {
+  return {
+    item,
+    grows,
+    size,
+    async open(count) {
+      const etcd = await startEtcd();
+      const client = connect(etcd.endpoints, { timeoutMs: 60_000 });
+      const closing = new AbortController();
+      const close = async () => {
+        closing.abort();
+        await client.close();
+        await etcd.close();
+      };
+      return { close, ...(await prepare(client, count, closing.signal)) };
+    },
+  };
+}
+
+async function fill(client: Client, size: number) {
+  const keys = client.keys<number>('users/');
+  await concurrently(size / 100, 8, (batch) =>
+    client.txn({ write: numbered(100, (number) => keys.putting(`${100 * batch + number}`, 0)) }),
+  );
+  return keys;
+}
+
+/** The cases. */
+export const clientCases: readonly GrowthCase[] = [
+  onStore('put and get', 'keys', 2000, async (client, size) => {
+    const keys = await fill(client, size);
+    return { run: (turn) => keys.put(`${turn % size}`, turn).then(() => keys.get(`${turn % size}`)) };
+  }),
+  onStore('list a key', 'keys', 2000, async (client, size) => {
+    const keys = await fill(client, size);
+    const run = async () => {
+      for await (const _ of keys.list());
+    };
+    return { run, items: size };
+  }),
+  onStore('put', 'calls in flight', 100, async (client, size) => {
+    const keys = client.keys<number>('users/');
+    return { run: (turn) => Promise.all(numbered(size, (id) => keys.put(`${id}`, turn))), items: size };
+  }),
+  onStore('put a mirrored key', 'keys', 2000, async (client, size) => {
+    const keys = await fill(client, size);
+    await keys.mirror();
+    return { run: (turn) => keys.put(`${turn % size}`, turn) };
+  }),
+  onStore('put an unwatched key', 'watches', 300, async (client, size) => {
+    await concurrently(size, 64, (id) => client.keys(`watched/${id}/`).mirror());
+    const keys = client.keys<number>('users/');
+    return { run: (turn) => keys.put('a', turn) };
+  }),
+  onStore('lock and unlock', 'other locks', 100, async (client, size) => {
+    const held = numbered(size, (id) => client.lock(`held-${id}`));
+    const locks = await Promise.all(held);
+    return { run: () => client.withLock('free', () => locks.length) };
+  }),
+  onStore('pass a lock on', 'waiters', 30, async (client, size) => ({
+    run: () => Promise.all(numbered(size, () => client.withLock('busy', () => {}))),
+    items: size,
+  })),
+  onStore('discover a change', 'instances', 100, async (client, size, signal) => {
+    const entries = client.keys('api/');
+    const put = (id: number, weight: number) =>
+      entries.put(`host-${id}:80`, { Addr: `host-${id}:80`, Metadata: { weight } });
+    await concurrently(size, 64, (id) => put(id, 1));
+    const lists = client.discover('api', { signal })[Symbol.asyncIterator]();
+    await lists.next();
+    return { run: (turn) => Promise.all([put(0, 2 + turn), lists.next()]) };
+  }),
+];
