@@ -29,6 +29,7 @@ interface Flags {
   readonly only: readonly string[];
   readonly data: string;
   readonly etcd?: string;
+  readonly rows?: string[];
   readonly json?: string;
   readonly out?: string;
 }
@@ -99,12 +100,13 @@ export const command = new Command('bench')
   .option('--only <parts>', `comma-separated: ${names.join(', ')}`, someOf(names), defaultNames)
   .option('--data <dir>', 'directory for durable data, on the disk to measure', os.tmpdir())
   .option('--etcd <program>', 'the etcd to compare with (default: the one in the PATH, if any)')
+  .option('--rows <texts...>', 'in growth: only the rows whose package or item contains one of the texts')
   .option('--out <file>', 'also writes the tables to a file, as Markdown')
   .option('--json <file>', 'also writes the results to a file')
   .addHelpText('after', '\nExample:\n  $ npm run bench -- --only engine,embedded --seconds 5')
   .action(run);
 
-async function run({ seconds, only, data, etcd, json, out }: Flags): Promise<void> {
+async function run({ seconds, only, data, etcd, rows, json, out }: Flags): Promise<void> {
   const results: Record<string, unknown> = { machine: machine(), seconds };
   let markdown = '';
   const print = (text: string): void => {
@@ -119,8 +121,8 @@ async function run({ seconds, only, data, etcd, json, out }: Flags): Promise<voi
     if (!only.includes(name)) continue;
     print(`### ${title}\n`);
     const directory = await temporaryDirectory('bench', data);
-    const tables = await measure({ directory, durationMs: seconds * 1000, etcd }).finally(cleanUp);
-    for (const rows of tables) print(`${alignedTable(rows)}\n`);
+    const tables = await measure({ directory, durationMs: seconds * 1000, etcd, rows }).finally(cleanUp);
+    for (const table of tables) print(`${alignedTable(table)}\n`);
     results[name] = tables.flat();
   }
   if (out !== undefined) await writeFile(out, markdown);

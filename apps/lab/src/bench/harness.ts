@@ -8,6 +8,8 @@ export interface BenchOptions {
   readonly durationMs: number;
   /** The program `etcd`, if the user has named one. */
   readonly etcd?: string | undefined;
+  /** `growth` measures only the rows whose package or item contains one of these texts. Default: all. */
+  readonly rows?: readonly string[] | undefined;
 }
 
 /** The results of one candidate (one of the implementations being compared) over all rounds. */

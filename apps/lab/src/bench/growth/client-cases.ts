@@ -1,10 +1,11 @@
 /** The growth of the client and the store. Both run in this process, so a row has the costs of both. */
+import { HttpClient } from '@synod/etcd-tests';
 import { type Client, connect } from '@synod/etcd-client';
 import { startEtcd } from '@synod/etcd-server';
 import { concurrently } from '../../measuring.js';
 import { type GrowthCase, numbered, type Subject } from './measure-growth.js';
 
-type Prepare = (client: Client, size: number, closed: AbortSignal) => Promise<Subject>;
+type Prepare = (client: Client, size: number, endpoint: string) => Promise<Subject>;
 
 function onStore(item: string, grows: string, size: number, prepare: Prepare): GrowthCase {
   return {
@@ -14,13 +15,13 @@ function onStore(item: string, grows: string, size: number, prepare: Prepare): G
     async open(count) {
       const etcd = await startEtcd();
       const client = connect(etcd.endpoints, { timeoutMs: 60_000 });
-      const closing = new AbortController();
+      const subject = await prepare(client, count, etcd.endpoint);
       const close = async () => {
-        closing.abort();
+        await subject.close?.();
         await client.close();
         await etcd.close();
       };
-      return { close, ...(await prepare(client, count, closing.signal)) };
+      return { ...subject, close };
     },
   };
 }
@@ -61,21 +62,31 @@ export const clientCases: readonly GrowthCase[] = [
     return { run: (turn) => keys.put('a', turn) };
   }),
   onStore('lock and unlock', 'other locks', 100, async (client, size) => {
-    const held = numbered(size, (id) => client.lock(`held-${id}`));
-    const locks = await Promise.all(held);
-    return { run: () => client.withLock('free', () => locks.length) };
+    const locks = await Promise.all(numbered(size, (id) => client.lock(`held-${id}`)));
+    return { run: () => client.withLock('free', () => {}), close: () => Promise.all(locks.map((lock) => lock.release())) };
   }),
   onStore('pass a lock on', 'waiters', 30, async (client, size) => ({
     run: () => Promise.all(numbered(size, () => client.withLock('busy', () => {}))),
     items: size,
   })),
-  onStore('discover a change', 'instances', 100, async (client, size, signal) => {
+  onStore('discover a change', 'instances', 100, async (client, size) => {
     const entries = client.keys('api/');
     const put = (id: number, weight: number) =>
       entries.put(`host-${id}:80`, { Addr: `host-${id}:80`, Metadata: { weight } });
     await concurrently(size, 64, (id) => put(id, 1));
-    const lists = client.discover('api', { signal })[Symbol.asyncIterator]();
+    const lists = client.discover('api')[Symbol.asyncIterator]();
     await lists.next();
-    return { run: (turn) => Promise.all([put(0, 2 + turn), lists.next()]) };
+    return { run: (turn) => Promise.all([put(0, 2 + turn), lists.next()]), close: () => lists.return?.() };
+  }),
+  onStore('grant a permission', 'permissions of the role', 50, async (_, size, endpoint) => {
+    const http = new HttpClient();
+    const post = async (method: string, request: object) => {
+      const { status, body } = await http.send('POST', `${endpoint}/v3/auth/role/${method}`, JSON.stringify(request));
+      if (status !== 200) throw new Error(`${method} returned ${status}: ${body}`);
+    };
+    const grant = (id: number) => post('grant', { name: 'app', perm: { key: btoa(`key-${id % size}`) } });
+    await post('add', { name: 'app' });
+    await concurrently(size, 8, grant);
+    return { run: grant };
   }),
 ];

@@ -40,6 +40,9 @@ export async function measureGrowth(
   const rows: Row[] = [];
   for (const [name, cases] of Object.entries(groups))
     for (const each of cases) {
+      const title = `${name}: ${each.item}`;
+      if (options.rows?.some((text) => title.includes(text)) === false) continue;
+      process.stderr.write(`${title}\n`);
       // The first round only lets V8 compile the code.
       await measureRound(each, each.size, options);
       const [usual, large] = await takeTurns([each.size, 10 * each.size], rounds, (size) =>
@@ -95,12 +98,11 @@ async function measureRound(each: GrowthCase, size: number, options: BenchOption
 
 /** Returns the memory in objects and buffers that is still reachable. */
 async function liveBytes(): Promise<number> {
-  setFlagsFromString('--expose-gc');
-  const collect: () => void = runInNewContext('gc');
-  // Buffers and closed sockets are freed only after the first collection.
-  collect();
+  // Closed sockets are released in the next turn of the event loop.
   await setImmediate();
-  collect();
+  setFlagsFromString('--expose-gc');
+  // Buffers are counted until the collection after the one that has freed them.
+  runInNewContext('gc(); gc({ type: "minor" })');
   const { heapUsed, arrayBuffers } = process.memoryUsage();
   return heapUsed + arrayBuffers;
 }
