@@ -1,4 +1,5 @@
 /** The growth of the client and the store. Both run in this process, so a row has the costs of both. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { HttpClient } from '@synod/etcd-tests';
 import { type Client, connect } from '@synod/etcd-client';
 import { startEtcd } from '@synod/etcd-server';
@@ -62,7 +63,9 @@ export const clientCases: readonly GrowthCase[] = [
     return { run: (turn) => keys.put('a', turn) };
   }),
   onStore('lock and unlock', 'other locks', 100, async (client, size) => {
-    const locks = await Promise.all(numbered(size, (id) => client.lock(`held-${id}`)));
+    // The long TTL and the pause keep the renewals and the starting watches of these locks out of the measurement.
+    const locks = await Promise.all(numbered(size, (id) => client.lock(`held-${id}`, { ttlMs: 600_000 })));
+    await sleep(1000);
     return { run: () => client.withLock('free', () => {}), close: () => Promise.all(locks.map((lock) => lock.release())) };
   }),
   onStore('pass a lock on', 'waiters', 30, async (client, size) => ({

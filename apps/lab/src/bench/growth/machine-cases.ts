@@ -4,6 +4,8 @@ import { openCluster } from 'synod/testing';
 import { type GrowthCase, numbered } from './measure-growth.js';
 
 const dayMs = 86_400_000;
+/** Calls share a log entry, because the fixed cost of an entry would hide the growth of a call. */
+const inFlight = 20;
 
 const users = machine({
   initial: { users: new Map<number, number>(), queue: [] as number[] },
@@ -57,7 +59,9 @@ function onNode(
     size: 1000,
     async open(size) {
       const { node, close } = await openNode(size);
-      return { run: await prepare(node, size), close };
+      const call = await prepare(node, size);
+      const run = (turn: number) => Promise.all(numbered(inFlight, (at) => call(turn * inFlight + at)));
+      return { run, items: inFlight, close };
     },
   };
 }

@@ -1,9 +1,9 @@
 /** Measures how the cost of one item changes when a job, or what runs beside it, becomes ten times as large. */
-import { setImmediate } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { cpuSeconds, type Row, times } from '../../measuring.js';
-import { type BenchOptions, takeTurns } from '../harness.js';
+import type { BenchOptions } from '../harness.js';
 
 /** An operation that is measured at two sizes. */
 export interface GrowthCase {
@@ -28,9 +28,12 @@ export interface Subject {
   close?(): unknown;
 }
 
-const rounds = 3;
-/** Share of `--seconds` for one round at one size. */
-const roundShare = 1 / 20;
+/** A round consists of slices, and counts the fastest. The others include the work of V8's compiler. */
+const slices = 6;
+/** CPU time of one slice, as a share of `--seconds`. */
+const sliceShare = 1 / 40;
+/** Pause in which a closed subject releases its sockets and timers. */
+const settleMs = 100;
 
 /** Returns a table with one row for each case. The cases are grouped by the name of their package. */
 export async function measureGrowth(
@@ -43,52 +46,40 @@ export async function measureGrowth(
       const title = `${name}: ${each.item}`;
       if (options.rows?.some((text) => title.includes(text)) === false) continue;
       process.stderr.write(`${title}\n`);
-      // The first round only lets V8 compile the code.
-      await measureRound(each, each.size, options);
-      const [usual, large] = await takeTurns([each.size, 10 * each.size], rounds, (size) =>
-        measureRound(each, size, options),
-      );
-      if (usual === undefined || large === undefined) continue;
-      const [bytes = 0, largeBytes = 0] = [usual, large].map(({ median }) => median((round) => round.bytes));
-      rows.push({
-        package: name,
-        item: each.item,
-        'usual size': `${each.size.toLocaleString('en-US')} ${each.grows}`,
-        µs: usual.median(({ µs }) => µs),
-        'µs at 10x': large.median(({ µs }) => µs),
-        growth: times(large.ofFirst(({ µs }) => µs)),
-        bytes,
-        'bytes at 10x': largeBytes,
-      });
+      rows.push({ package: name, ...(await measureCase(each, options)) });
     }
   return rows;
 }
 
+async function measureCase(each: GrowthCase, options: BenchOptions): Promise<Row> {
+  // The first round loads and compiles the code, which would count as memory of the subject.
+  await measureRound(each, each.size, options);
+  const before = await measureRound(each, each.size, options);
+  const large = await measureRound(each, 10 * each.size, options);
+  // Code becomes faster the longer it runs, which would hide growth if the large size came last.
+  const after = await measureRound(each, each.size, options);
+  const microseconds = Math.min(before.microseconds, after.microseconds);
+  return {
+    item: each.item,
+    'usual size': `${each.size.toLocaleString('en-US')} ${each.grows}`,
+    µs: microseconds,
+    'µs at 10x': large.microseconds,
+    growth: times(large.microseconds / microseconds),
+    bytes: Math.max(before.bytes, after.bytes),
+    'bytes at 10x': large.bytes,
+  };
+}
+
 /** Only one subject exists at a time, so that its background work and garbage collections count against it alone. */
 async function measureRound(each: GrowthCase, size: number, options: BenchOptions) {
-  const emptyBytes = await liveBytes();
+  await sleep(settleMs);
+  const emptyBytes = liveBytes();
   const subject = await each.open(size, options);
   try {
-    const { items = 1, remote } = subject;
-    const cpu = remote?.cpuSeconds ?? cpuSeconds;
-    let turn = 0;
-    await subject.run(turn++);
-    const bytes = remote ? await remote.bytes() : (await liveBytes()) - emptyBytes;
-    const repeat = async (durationMs: number): Promise<number> => {
-      const first = turn;
-      const start = await cpu();
-      const endMs = performance.now() + durationMs;
-      for (let batch = 1; turn === first || performance.now() < endMs; batch = Math.ceil((turn - first) / 2))
-        for (let done = 0; done < batch; done++) {
-          const result = subject.run(turn++);
-          if (result instanceof Promise) await result;
-        }
-      return (((await cpu()) - start) * 1e6) / (turn - first) / items;
-    };
-    // V8 discards some compiled code when it collects the previous subject.
-    await repeat((options.durationMs * roundShare) / 2);
+    await subject.run(0);
+    const bytes = subject.remote ? await subject.remote.bytes() : liveBytes() - emptyBytes;
     return {
-      µs: await repeat(options.durationMs * roundShare),
+      microseconds: await fastestSlice(subject, (options.durationMs * sliceShare) / 1000),
       bytes: Math.max(0, Math.round(bytes / size)),
     };
   } finally {
@@ -96,15 +87,34 @@ async function measureRound(each: GrowthCase, size: number, options: BenchOption
   }
 }
 
-/** Returns the memory in objects and buffers that is still reachable. */
-async function liveBytes(): Promise<number> {
-  // Closed sockets are released in the next turn of the event loop.
-  await setImmediate();
+/** Returns the CPU time for one item in the fastest slice, in microseconds. */
+async function fastestSlice({ run, items = 1, remote }: Subject, sliceSeconds: number): Promise<number> {
+  const cpu = remote?.cpuSeconds ?? cpuSeconds;
+  let fastest = Number.POSITIVE_INFINITY;
+  let turn = 1;
+  for (let slice = 0; slice < slices; slice++) {
+    const start = await cpu();
+    let runs = 0;
+    let seconds = 0;
+    while (seconds < sliceSeconds) {
+      for (const end = 1.25 * runs + 1; runs < end; runs++) {
+        const result = run(turn++);
+        if (result instanceof Promise) await result;
+      }
+      seconds = (await cpu()) - start;
+    }
+    fastest = Math.min(fastest, (seconds * 1e6) / runs / items);
+  }
+  return fastest;
+}
+
+/** Returns the memory in objects and buffers that is still reachable, without compiled code. */
+function liveBytes(): number {
   setFlagsFromString('--expose-gc');
   // Buffers are counted until the collection after the one that has freed them.
   runInNewContext('gc(); gc({ type: "minor" })');
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
+  const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith('code'));
+  return spaces.reduce((bytes, space) => bytes + space.space_used_size, process.memoryUsage().arrayBuffers);
 }
 
 /** Returns a list with one element for each number below `length`. */
