@@ -47,7 +47,7 @@ const nodeLayers = [
 ];
 /** Folders and files of `packages/core/src`, lowest first. */
 const coreLayers = [
-  '(describe-value|errors|ids|options).ts',
+  '(describe-value|errors|ids|options|printed-text).ts',
   'checks/',
   'encoding/',
   'random.ts',

@@ -1,8 +1,8 @@
 /** The growth of the client and the store. Both run in this process, so a row has the costs of both. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HttpClient } from '@synod/etcd-tests';
 import { type Client, connect } from '@synod/etcd-client';
 import { startEtcd } from '@synod/etcd-server';
+import { HttpClient } from '@synod/etcd-tests';
 import { concurrently } from '../../measuring.js';
 import { type GrowthCase, numbered, type Subject } from './measure-growth.js';
 
@@ -66,7 +66,10 @@ export const clientCases: readonly GrowthCase[] = [
     // The long TTL and the pause keep the renewals and the starting watches of these locks out of the measurement.
     const locks = await Promise.all(numbered(size, (id) => client.lock(`held-${id}`, { ttlMs: 600_000 })));
     await sleep(1000);
-    return { run: () => client.withLock('free', () => {}), close: () => Promise.all(locks.map((lock) => lock.release())) };
+    return {
+      run: () => client.withLock('free', () => {}),
+      close: () => Promise.all(locks.map((lock) => lock.release())),
+    };
   }),
   onStore('pass a lock on', 'waiters', 30, async (client, size) => ({
     run: () => Promise.all(numbered(size, () => client.withLock('busy', () => {}))),
@@ -84,7 +87,11 @@ export const clientCases: readonly GrowthCase[] = [
   onStore('grant a permission', 'permissions of the role', 50, async (_, size, endpoint) => {
     const http = new HttpClient();
     const post = async (method: string, request: object) => {
-      const { status, body } = await http.send('POST', `${endpoint}/v3/auth/role/${method}`, JSON.stringify(request));
+      const { status, body } = await http.send(
+        'POST',
+        `${endpoint}/v3/auth/role/${method}`,
+        JSON.stringify(request),
+      );
       if (status !== 200) throw new Error(`${method} returned ${status}: ${body}`);
     };
     const grant = (id: number) => post('grant', { name: 'app', perm: { key: btoa(`key-${id % size}`) } });
