@@ -5,6 +5,7 @@
  * @packageDocumentation
  * @mergeModuleWith <project>
  */
+export type * from './documents/diagnosis-codes.js';
 export type * from './documents/explain-documents.js';
 export type * from './documents/status-documents.js';
 export { type MetricDefinition, type MetricName, metricDefinitions } from './metrics/definitions.js';

@@ -19,6 +19,7 @@ afterAll(cleanUp);
 const healthy: ExplainDocument = {
   timeMs: 0,
   verdict: 'healthy',
+  headline: '',
   summary: '',
   findings: [],
   history: [],

@@ -19,6 +19,9 @@ interface Answer {
   readonly isUnusable: boolean;
 }
 
+/** A finding whose cause is one sentence, which is also its headline. */
+type ShortFinding = Omit<Finding, 'headline'>;
+
 /** Time in which the other nodes and a gateway notice that a node has stopped, in milliseconds. */
 const noticeMs = 1_000;
 
@@ -54,7 +57,7 @@ async function ask(url: string, flags: EndpointFlags): Promise<Answer> {
   }
 }
 
-function differentClusters(answers: readonly Answer[]): Finding | undefined {
+function differentClusters(answers: readonly Answer[]): ShortFinding | undefined {
   const names = new Set(answers.flatMap(({ cluster }) => cluster ?? []));
   const doEpochsDiffer = answers.some((one) => answers.some((other) => epochsDiffer(one.epoch, other.epoch)));
   if (names.size <= 1 && !doEpochsDiffer) return undefined;
@@ -73,7 +76,7 @@ function seesNoChange({ verdict }: ExplainDocument): boolean {
   return verdict === 'healthy' || verdict === 'recovered';
 }
 
-function unusableEndpoints(answers: readonly Answer[]): Finding | undefined {
+function unusableEndpoints(answers: readonly Answer[]): ShortFinding | undefined {
   const urls = answers.filter(({ isUnusable }) => isUnusable).map(({ url }) => url);
   if (urls.length === 0) return undefined;
   return {
@@ -91,12 +94,13 @@ function evidenceOf(answers: readonly Answer[]): Finding['evidence'] {
   return answers.map(({ url, fact }) => ({ node: url, fact }));
 }
 
-function withFinding(document: ExplainDocument, finding: Finding): ExplainDocument {
+function withFinding(document: ExplainDocument, finding: ShortFinding): ExplainDocument {
   const { verdict, summary, findings } = document;
   return {
     ...document,
     verdict: verdict === 'unavailable' ? verdict : 'degraded',
+    headline: finding.cause,
     summary: findings.length === 0 ? finding.cause : `${finding.cause} ${summary}`,
-    findings: [finding, ...findings],
+    findings: [{ ...finding, headline: finding.cause }, ...findings],
   };
 }

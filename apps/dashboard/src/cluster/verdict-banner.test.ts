@@ -1,8 +1,8 @@
-/** The order of the banner's findings, and the length of its headlines. */
+/** The order of the banner's findings, and their labels. */
 import { type ComponentChildren, toChildArray } from 'preact';
 import { expect, it } from 'vitest';
 import type { ExplainDocument, Finding } from '../gateway/documents.js';
-import { FindingBadge, splitHeadline, VerdictBanner } from './verdict-banner.js';
+import { FindingBadge, VerdictBanner } from './verdict-banner.js';
 
 it('lists critical findings first, and otherwise keeps their order', () => {
   const severities = ['warning', 'critical', 'warning', 'critical'];
@@ -18,13 +18,6 @@ it.each([
 ])('labels NODE_DOWN with isPast %s as "%s"', (isPast, label) => {
   const finding = { code: 'NODE_DOWN', isPast } as Finding;
   expect(FindingBadge({ finding }).props.children).toBe(label);
-});
-
-it.each([
-  ['a long sentence', `${'x '.repeat(200)}x.`, ['The last error: y.']],
-  ['numbers and addresses', '10.0.0.7 has waited for 2.5 s.', ['It waits.', 'It waits again.']],
-])('keeps the first sentence whole in the headline, and folds the rest: %s', (_, shown, folded) => {
-  expect(splitHeadline([shown, ...folded].join(' '), 1)).toEqual([shown, folded]);
 });
 
 function findingsIn(children: ComponentChildren): unknown[] {

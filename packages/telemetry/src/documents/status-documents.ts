@@ -3,6 +3,7 @@
 import type { EngineKind, EngineStatus, NodeId } from '@synod/core';
 import type { WantedVotersStatus } from '@synod/node';
 import type { Program } from '@synod/node/internal';
+import type { ProblemCode } from './diagnosis-codes.js';
 import type { SignalsDocument } from './explain-documents.js';
 
 /** Response to a failed request, with any status. */
@@ -36,7 +37,9 @@ export type { Program };
 /** A problem that limits the service of a node or gateway, or soon will. */
 export interface ProblemDocument {
   /** Stable code for programs, such as `STORAGE_FULL`. */
-  readonly code: string;
+  readonly code: ProblemCode;
+  /** The first sentence of `message`, without its period. Absent if `message` has no others. */
+  readonly headline?: string;
   /** Text for people: what is wrong and what to do. */
   readonly message: string;
 }

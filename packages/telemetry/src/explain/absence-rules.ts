@@ -81,8 +81,10 @@ function restartLoop(subject: Subject): Cause | undefined {
   const { id, process } = subject;
   const restarts = repeatedRestarts(subject);
   if (restarts === undefined || !isRestarting(subject)) return undefined;
-  const who = process?.state === 'stopped' ? `${id} is not running. It` : id;
-  return describeRestarts(`${who} keeps ending and starting again`, restarts, subject);
+  if (process?.state !== 'stopped')
+    return describeRestarts(`${id} keeps ending and starting again`, restarts, subject);
+  const loop = describeRestarts('It keeps ending and starting again', restarts, subject);
+  return { ...loop, cause: `${id} is not running.`, details: ` ${loop.cause}${loop.details}` };
 }
 
 /** Returns a series of restarts whose next one is not overdue. Up to three clean restarts are assumed to be intended. */
@@ -110,7 +112,8 @@ function describeRestarts(opening: string, restarts: Observed, { id, events }: S
   return {
     code: 'NODE_DOWN',
     ageMs: firstAgeMs,
-    cause: `${opening}: ${count} restarts in ${formatDuration(firstAgeMs)}, ${how}.${lastReportOf(detail)}`,
+    cause: `${opening}: ${count} restarts in ${formatDuration(firstAgeMs)}, ${how}.`,
+    details: lastReportOf(detail),
     evidence: factsOf(events),
     next: `Read the log and the exit code of ${id}. If it reported no error, look for a liveness probe or an out-of-memory kill.`,
   };
@@ -153,7 +156,8 @@ function lostData({ id }: Subject, view: ClusterView): Cause {
   const first = view.leader === undefined ? 'bring a majority back first, and then ' : '';
   return {
     code: 'DATA_LOST',
-    cause: `${id} was started with an empty or different data directory. Its peers refuse it, because it no longer knows how it voted.`,
+    cause: `${id} was started with an empty or different data directory.`,
+    details: ' Its peers refuse it, because it no longer knows how it voted.',
     next: `Start ${id} with its own directory, never an older copy. If that is gone, ${first}${adviceFor(view).replace(id)}`,
   };
 }
@@ -184,7 +188,8 @@ function failed({ id, status, links }: Subject): Cause | undefined {
   if (failure === undefined || !hasProbe(links, 'closed')) return undefined;
   return {
     code: 'NODE_DOWN',
-    cause: `${id} has stopped.${lastReportOf(failure)}`,
+    cause: `${id} has stopped.`,
+    details: lastReportOf(failure),
     next: `Remove the cause, and restart ${id}.`,
   };
 }
@@ -222,7 +227,8 @@ function stopped(subject: Subject, view: ClusterView): Cause | undefined {
     : `, or not at ${links[0]?.address ?? 'its address'}: connections are refused there`;
   return {
     code: 'NODE_DOWN',
-    cause: `${id} is not running${doubt}.${lastSignOf(subject, view)}`,
+    cause: `${id} is not running${doubt}.`,
+    details: lastSignOf(subject, view),
     next: `Read the last log messages of ${id}, then start it. If it is running, check its address and the firewall.`,
   };
 }
@@ -234,7 +240,8 @@ function paused(subject: Subject, view: ClusterView): Cause | undefined {
   const { host } = adviceFor(view);
   return {
     code: 'PROCESS_PAUSED',
-    cause: `The address of ${id} accepts connections, but nothing responds: its process is paused or blocked${host ? `, possibly by the ${host}` : ''}, unless a proxy accepts them.${lastSignOf(subject, view)}`,
+    cause: `The address of ${id} accepts connections, but nothing responds: its process is paused or blocked${host ? `, possibly by the ${host}` : ''}, unless a proxy accepts them.`,
+    details: lastSignOf(subject, view),
     next: `Look at the state and CPU use of the process of ${id}. If it is stopped, resume it with SIGCONT. Otherwise check the proxies on the way, or restart it.`,
   };
 }

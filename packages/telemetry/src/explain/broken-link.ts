@@ -66,14 +66,19 @@ function localFault({ between, links }: Place): Cause | undefined {
 
 function noConnection(place: Place, view: ClusterView): Cause {
   const unseen = unseenNodes(place, view);
-  const cause = describeBreak(place, unseen);
+  const { cause, details } = describeBreak(place, unseen);
   const failed = place.links.find(failsRemotely);
   if (failed?.probe?.result === 'unresolved')
-    return { code: 'NAME_UNRESOLVED', cause, next: `Check that name, and the DNS on ${failed.from}.` };
+    return {
+      code: 'NAME_UNRESOLVED',
+      cause,
+      details,
+      next: `Check that name, and the DNS on ${failed.from}.`,
+    };
   const next =
     'Check the addresses, and the routes and firewalls in both directions. Ask a node on the other side too.';
   return withReport(
-    { code: 'LINK_BROKEN', cause: cause + describeEnds(place, unseen), next },
+    { code: 'LINK_BROKEN', cause, details: details + describeEnds(place, unseen), next },
     place.nodes,
     view,
   );
@@ -87,14 +92,14 @@ function unseenNodes({ links }: Place, { nodes }: ClusterView): readonly NodeId[
     .filter((id) => links.some(({ peer }) => peer === id));
 }
 
-function describeBreak({ nodes, between, links }: Place, unseen: readonly NodeId[]): string {
+function describeBreak({ nodes, between, links }: Place, unseen: readonly NodeId[]) {
+  const cause = `There is no connection between ${between}.`;
   const doPacketsVanish = links.every(({ probe }) => probe === undefined || probe.result === 'unreachable');
-  if (unseen.length > 0 || !doPacketsVanish)
-    return `There is no connection between ${between}.${describeAttempt(links)}`;
+  if (unseen.length > 0 || !doPacketsVanish) return { cause, details: describeAttempt(links) };
   // If all ends run and their packets just vanish, the attempts to connect add nothing. They are in the evidence.
-  if (nodes.length > 1) return `There is no connection between ${between}.`;
+  if (nodes.length > 1) return { cause, details: '' };
   const others = distinct(links.flatMap(({ from, peer }) => [from, peer])).filter((id) => id !== nodes[0]);
-  return `${nodes[0]} is cut off from ${formatList(others)}.`;
+  return { cause: `${nodes[0]} is cut off from ${formatList(others)}.`, details: '' };
 }
 
 /** Returns a sentence, with a leading space, about how an attempt to connect has failed; empty if none has. */

@@ -1,4 +1,5 @@
 /** Describes what the nodes remember of the last minutes. */
+import type { EventKind } from '../documents/diagnosis-codes.js';
 import type { Finding, Occurrence, PastEvent } from '../documents/explain-documents.js';
 import { formatDuration } from '../signals/quantities.js';
 import type { ClusterView, Observed } from './cluster-view.js';
@@ -21,7 +22,7 @@ const phrases: Readonly<Record<string, string>> = {
   lockAwaited: 'saw callers wait for a lock',
   lockHeld: 'saw callers wait long for a lock',
   scheduleOverdue: 'saw an overdue schedule',
-};
+} satisfies Record<EventKind, string>;
 
 /** Returns the events of all nodes, oldest first. */
 export function historyOf({ history, refusals, timeMs }: ClusterView): readonly PastEvent[] {
@@ -31,7 +32,7 @@ export function historyOf({ history, refusals, timeMs }: ClusterView): readonly 
 }
 
 /** Returns the evidence of a finding: one fact for each occurrence. */
-export function factsOf(occurrences: readonly Observed[]): Finding['evidence'] {
+export function factsOf(occurrences: readonly Observed<string>[]): Finding['evidence'] {
   return occurrences.map((each) => ({ node: each.id, fact: describeOccurrence(each) }));
 }
 

@@ -68,8 +68,8 @@ export function withReport<Found extends Cause>(
 ): Found {
   const id = nodes.find((each) => reportOf(each, view));
   if (id === undefined) return found;
-  const cause = found.cause + lastReportOf(reportOf(id, view), `${id}'s`);
-  return { ...found, cause, next: `First check whether the problem of ${id} explains this. ${found.next}` };
+  const details = (found.details ?? '') + lastReportOf(reportOf(id, view), `${id}'s`);
+  return { ...found, details, next: `First check whether the problem of ${id} explains this. ${found.next}` };
 }
 
 /** Returns the problem that a node has reported to a peer. If the node gives its status, only working links count. */

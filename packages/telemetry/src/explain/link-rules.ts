@@ -164,7 +164,8 @@ function unstable({ nodes, between, links }: Place, view: ClusterView): Symptom 
     isPast,
     isDue,
     ageMs: last.firstAgeMs,
-    cause: `The connections between ${between} ${what}${when}.${quoteDetail('The last reason', last)}`,
+    cause: `The connections between ${between} ${what}${when}.`,
+    details: quoteDetail('The last reason', last),
     evidence: factsOf(losses),
     next: 'Check the network between them: packet loss, the MTU, and the time limits of firewalls and proxies.',
   } as const;
@@ -207,7 +208,8 @@ function losing(place: Place, view: ClusterView): Symptom {
     ...found,
     isPast: found.isPast && events.every(({ ageMs }) => isOver(ageMs)),
     ageMs: found.ageMs ?? events[0]?.firstAgeMs,
-    cause: `The network between ${between} seems to lose packets. Some messages arrive much later than others, and connections can break.${describeLoad(view)}`,
+    cause: `The network between ${between} seems to lose packets.`,
+    details: ` Some messages arrive much later than others, and connections can break.${describeLoad(view)}`,
     evidence: [...found.evidence, ...factsOf(events)],
   };
 }
@@ -223,7 +225,8 @@ function slow({ nodes, between, links }: Place, view: ClusterView): Symptom {
     isPast: links.every(carries) && growths.every(({ lastAgeMs }) => isOver(lastAgeMs)),
     nodes,
     ageMs: worst.growth?.ageMs,
-    cause: `Messages wait for the network between ${between}: ${describeWait(worst)}.${describeLoad(view)}`,
+    cause: `Messages wait for the network between ${between}: ${describeWait(worst)}.`,
+    details: describeLoad(view),
     effect: 'Requests that need these links wait, and a node may fall behind.',
     evidence: links.map(({ from, peer, network = worst, flow }) => ({
       node: from,

@@ -81,7 +81,8 @@ export function grownParts(view: ClusterView, doCallersWait: boolean): readonly 
         isPast: isOver(wait?.growth?.lastAgeMs),
         nodes: [id],
         ageMs: wait?.growth?.ageMs,
-        cause: `${id} waits for its ${name}: ${size}.${meanwhile}${suspectsOf(part, report, view)}`,
+        cause: `${id} waits for its ${name}: ${size}.`,
+        details: `${meanwhile}${suspectsOf(part, report, view)}`,
         effect:
           part === 'threadPool' && signals.disk.hasThread
             ? `Snapshots, backups, logins and name lookups on ${id} wait. Its log does not.`

@@ -1,9 +1,10 @@
 /** Counts events, and detects those that keep recurring. An event is forgotten five minutes after it last occurred. */
+import type { HistoryKind } from '../documents/diagnosis-codes.js';
 import type { Occurrence } from '../documents/explain-documents.js';
 import { limits } from './quantities.js';
 
-interface Run {
-  readonly kind: string;
+interface Run<Kind = string> {
+  readonly kind: Kind;
   readonly peer: string | undefined;
   readonly firstAtMs: number;
   lastAtMs: number;
@@ -20,8 +21,8 @@ const recurringMsMax = 120_000;
 const detailLengthMax = 2_000;
 
 /** Occurrences by kind and peer. Both must come from a bounded set. Times come from `performance.now()`. */
-export class Occurrences {
-  readonly #runs = new Map<string, Run>();
+export class Occurrences<Kind extends string = HistoryKind> {
+  readonly #runs = new Map<string, Run<Kind>>();
   readonly #burstMs: number;
 
   /** @param burstMs - An event counts as recurring after three episodes within this time, or after five in total. */
@@ -30,7 +31,7 @@ export class Occurrences {
   }
 
   /** Records an occurrence. `describe` returns its `detail`, and is called at most once a second per kind and peer. */
-  add(kind: string, describe: () => string, peer?: string, nowMs = performance.now()): void {
+  add(kind: Kind, describe: () => string, peer?: string, nowMs = performance.now()): void {
     const key = `${kind} ${peer}`;
     let run = this.#runs.get(key);
     if (run === undefined || nowMs - run.lastAtMs > limits.memoryMs) {
@@ -48,12 +49,12 @@ export class Occurrences {
   }
 
   /** Forgets the occurrences of one kind and peer, such as disconnects that turn out to be a restart. */
-  forget(kind: string, peer?: string): void {
+  forget(kind: Kind, peer?: string): void {
     this.#runs.delete(`${kind} ${peer}`);
   }
 
   /** Returns what has happened in the last five minutes. */
-  document(nowMs = performance.now()): readonly Occurrence[] {
+  document(nowMs = performance.now()): readonly Occurrence<Kind>[] {
     for (const [key, { lastAtMs }] of this.#runs)
       if (nowMs - lastAtMs > limits.memoryMs) this.#runs.delete(key);
     return [...this.#runs.values()].map((run) => ({
