@@ -212,7 +212,7 @@ export function translateOtherFlags(values: Map<string, FlagValue>, notes: strin
   const isByRevision = mode && parseChoice(mode.text, mode.subject, ['periodic', 'revision']) === 'revision';
   if (retention !== undefined && isByRevision) set('autoCompactionRevisions', retention, retention.text);
   else if (retention !== undefined) {
-    const text = retention.text.replace(/^\d+$/, '$&h');
+    const text = retention.text.replace(/^\+?\d+$/, '$&h');
     set('autoCompactionMs', retention, String(parseDurationMs({ ...retention, text })));
   }
   checkPromises(values);

@@ -4,6 +4,7 @@ import * as path from 'node:path';
 import type { ProgramSettings } from '@synod/node/internal';
 import { afterAll, describe, expect, it } from 'vitest';
 import { type Flags, readFlags } from './flags.js';
+import { directoryOf } from './read-node-options.js';
 
 const root = await fs.mkdtemp(path.join(os.tmpdir(), 'synod-precedence-'));
 afterAll(() => fs.rm(root, { recursive: true }));
@@ -148,7 +149,84 @@ describe('a configuration file', () => {
     expect(settings.progressIntervalMs).toBe(5_000);
   });
 
+  it.each(['id: a\nid: b', 'id: a\n---\ntoken-file: b'])(
+    'refuses %j, of which a part would be ignored',
+    async (yaml) => {
+      await expect(read(yaml)).rejects.toThrow(/remove it/);
+    },
+  );
+
   it("refuses one of Synod's keys without a value", async () => {
     await expect(read('token-file:\n')).rejects.toThrow(/token-file in .* is empty/);
+  });
+});
+
+describe("etcd's syntax", () => {
+  const read = async (given: string) => {
+    if (given.startsWith('--')) return await readFlags('etcd', [given]);
+    const file = path.join(root, 'syntax.yml');
+    await fs.writeFile(file, given);
+    return await readFlags('etcd', ['--config-file', file]);
+  };
+
+  // etcd 3.4.23 creates these directories.
+  it.each([
+    ['common: &common\n  data-dir: a\n<<: *common', 'a'],
+    ['data-dir: a\n<<: {data-dir: b}', 'b'],
+    ['<<: {data-dir: b}\ndata-dir: a', 'a'],
+    ['<<: [{data-dir: a}, {data-dir: b}]', 'a'],
+    ['"<<": {data-dir: b}', 'default.etcd'],
+    ['data-dir: a\nData-Dir: b', 'a'],
+    ['Data-Dir: b\nDATA-DIR: a', 'b'],
+    ['Data-Dir: b\ndata-dir:', 'b'],
+    ['Data-Dir: b\ndata-dir: ""', 'default.etcd'],
+    ['data-dir: a\ndata-dir:', 'default.etcd'],
+    ['data-dir: a\n---\ndata-dir: b', 'a'],
+    ['data-dir: !!binary YWJj', 'abc'],
+    ['data-dir: 2024-01-01', '2024-01-01'],
+    ['NAME: x', 'x.etcd'],
+  ])("chooses etcd's directory for %j", async (yaml, directory) => {
+    expect(directoryOf(await read(yaml))).toBe(directory);
+  });
+
+  it.each(['dataDir: a', 'data-dir: a\ndata: b', 'experimental-data-dir: a'])(
+    'refuses %j, where etcd would use another directory',
+    async (yaml) => {
+      await expect(read(yaml)).rejects.toThrow(/etcd ignores .* with the key data-dir/);
+    },
+  );
+
+  it.each(['data: a', 'id: a'])("refuses %j once etcd's default directory exists", async (line) => {
+    const name = path.join(root, line.replace(': ', '-'));
+    await read(`name: ${name}\n${line}`);
+    await fs.mkdir(`${name}.etcd`);
+    await expect(read(`name: ${name}\n${line}`)).rejects.toThrow(/etcd ignores/);
+  });
+
+  it.each([
+    ['data-dir: {a: b}', /must be a single value/],
+    ['a: &a {<<: *a}', /contains itself/],
+    ['data-dir: *a', /cannot be read/],
+    ['<<: a', /<< must consist of lines/],
+  ])('refuses %j', async (yaml, message) => {
+    await expect(read(yaml)).rejects.toThrow(message);
+  });
+
+  it.each([
+    ['name: a\nname: b\n---\n', { name: 'b' }],
+    ['quota-backend-bytes: 8_589_934_592', { quotaBytes: 2 ** 33 }],
+    ['snapshot-count: 010', { snapshotEntries: 8 }],
+    ['experimental-watch-progress-notify-interval: 5_000_000', { progressIntervalMs: 5 }],
+    ['strict-reconfig-check: n', { strictReconfigCheck: false }],
+    ['self-signed-cert-validity: 0', { selfSignedCertValidity: 1 }],
+    ['Client-Transport-Security:\n  <<: {Trusted-CA-File: ca.pem}', { clientCa: 'ca.pem' }],
+    ['--log-level=DPANIC', { logLevel: 'error' }],
+    ['--bcrypt-cost=3', { bcryptCost: 10 }],
+    ['--max-concurrent-streams=0', { streamsMax: 2 ** 32 - 1 }],
+    ['--auth-token-ttl=0', { authTokenTtlSeconds: 300 }],
+    ['--watch-progress-notify-interval=+1.s2000µs', { progressIntervalMs: 1_002 }],
+    ['--watch-progress-notify-interval=-5s', { progressIntervalMs: 600_000 }],
+  ])('reads %j', async (given, settings) => {
+    expect((await read(given)).settings).toMatchObject(settings);
   });
 });
