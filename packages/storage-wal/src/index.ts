@@ -21,6 +21,7 @@
  * @packageDocumentation
  */
 export { processTable } from './disk/directory-lock.js';
+export { type BlockCounts, diskSpaceOf } from './disk/disk-space.js';
 export { retryWhileInUse } from './disk/file-in-use.js';
 export { createDirectory, nodeFileSystem } from './disk/node-file-system.js';
 export { openWalDirectory, useWalDirectory } from './disk/open-wal-directory.js';

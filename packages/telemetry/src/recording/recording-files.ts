@@ -10,7 +10,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import type { NodeId } from '@synod/core';
-import { ownerOnly, retryWhileInUse } from '@synod/node/internal';
+import { diskSpaceOf, ownerOnly, retryWhileInUse } from '@synod/node/internal';
 
 /** Where and how much a node records. */
 export interface RecordOptions {
@@ -184,8 +184,8 @@ export class RecordingFiles {
       writtenMs: Date.now(),
     };
     await fs.mkdir(directory, { recursive: true, mode: ownerOnly.directory });
-    const { bavail, bsize } = await fs.statfs(directory);
-    if (bavail * bsize < neededBytes + freeBytesMin) throw new Error('the disk is almost full');
+    const { freeBytes } = await diskSpaceOf(directory, await fs.statfs(directory));
+    if (freeBytes < neededBytes + freeBytesMin) throw new Error('the disk is almost full');
     // Only the owner may read the file, because it contains keys and values.
     this.#open = { file, handle: await fs.open(file.path, 'wx', ownerOnly.file) };
     this.#files.push(file);

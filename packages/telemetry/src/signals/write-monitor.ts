@@ -3,7 +3,7 @@ import { randomFill } from 'node:crypto';
 import { statfs } from 'node:fs/promises';
 import type { LogIndex } from '@synod/core';
 import type { NodeEvent } from '@synod/node';
-import type { InternalNode } from '@synod/node/internal';
+import { diskSpaceOf, type InternalNode } from '@synod/node/internal';
 import type { DiskSignals, SignalsDocument } from '../documents/explain-documents.js';
 import { systemOf } from '../documents/node-status.js';
 import type { Moment, ProcessMonitor } from './process-monitor.js';
@@ -161,8 +161,9 @@ export class WriteMonitor {
     // Allow only one call at a time. On a blocked disk, further calls would occupy all threads of the pool.
     if (this.#isReadingSpace || this.#directory === undefined) return;
     this.#isReadingSpace = true;
-    this.space = await statfs(this.#directory).then(
-      ({ bavail, blocks, bsize }) => ({ freeBytes: bavail * bsize, totalBytes: blocks * bsize }),
+    const directory = this.#directory;
+    this.space = await statfs(directory).then(
+      (counts) => diskSpaceOf(directory, counts),
       () => ({}),
     );
     this.#isReadingSpace = false;
