@@ -18,6 +18,7 @@ interface Attributed {
 
 interface Span extends Attributed {
   readonly name: string;
+  readonly status: { readonly code: number };
   readonly traceId: string;
   readonly spanId: string;
   readonly parentSpanId?: string;
@@ -94,6 +95,19 @@ it.each(['gRPC', 'JSON'])('traces an etcd write over %s that a follower forwards
   await expect
     .poll(() => pathTo(received().find(({ name }) => name === 'synod.save')), patience)
     .toEqual(['etcdserverpb.KV/Put', 'synod.propose', 'synod.save']);
+});
+
+it.each([
+  ['/v1/kv/missing', {}, 'http.response.status_code', 404],
+  ['/v1/kv/a', { method: 'PUT' }, 'http.response.status_code', 200],
+  ['/v3/kv/put', { method: 'POST', body: '{}' }, 'rpc.response.status_code', 'INVALID_ARGUMENT'],
+])('gives the span of %s its status, and no error of the server', async (path, init, name, status) => {
+  const { headers, received } = newTrace();
+  await (await fetch(leaderUrl + path, { headers, ...init })).text();
+  const served = () => received().filter((span) => !span.name.startsWith('synod.'));
+  await expect
+    .poll(() => served().map((span) => [attribute(span, name), span.status.code]), patience)
+    .toEqual([[status, 0]]);
 });
 
 it('exports protobuf by default, and only warns of an unsupported protocol', async () => {
@@ -175,6 +189,8 @@ it('marks and counts a refused proposal', async () => {
       received().flatMap((span) => (span.name === 'synod.propose' ? attribute(span, 'error.type') : [])),
     )
     .toContain('STORAGE_FULL');
+  const served = () => received().filter((span) => attribute(span, 'http.response.status_code') === 503);
+  await expect.poll(() => served().map(({ status }) => status.code), patience).toContain(2);
   expect(await failures()).not.toEqual(before);
 });
 

@@ -6,7 +6,7 @@
  */
 export type { EtcdServices } from '@synod/etcd-client/internal/wire';
 export { authMark } from './auth/account-freshness.js';
-export { etcdError } from './errors.js';
+export { etcdError, toEtcdError } from './errors.js';
 export { EtcdServer, type OpenStore } from './etcd-server.js';
 export { ClientPort, type SimulatePort } from './host/client-port.js';
 export { describeCommand, preview } from './host/command-summary.js';

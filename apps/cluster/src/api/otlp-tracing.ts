@@ -1,14 +1,17 @@
 /** The OpenTelemetry SDK of a process, and the spans of its requests. Spans contain no keys and no values. */
-import type { IncomingHttpHeaders } from 'node:http';
+import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { TLSSocket } from 'node:tls';
 import {
+  type Attributes,
   context,
   DiagConsoleLogger,
   DiagLogLevel,
   diag,
   propagation,
   ROOT_CONTEXT,
+  type Span,
   SpanKind,
   SpanStatusCode,
 } from '@opentelemetry/api';
@@ -25,12 +28,50 @@ import {
   ParentBasedSampler,
   type SpanExporter,
 } from '@opentelemetry/sdk-trace-node';
-import type { CallInterceptor } from '@synod/etcd-server/internal';
+import { type CallInterceptor, toEtcdError } from '@synod/etcd-server/internal';
+import {
+  type HttpReply,
+  type HttpRequest,
+  type HttpRoute,
+  restErrorOf,
+} from '@synod/etcd-server/internal/http';
 import { inSpan } from '@synod/telemetry/tracing';
 import { version } from '../version.js';
 
 /** Maximum time for which an unreachable collector delays the exit, in milliseconds. */
 const flushMsMax = 2_000;
+
+/** The names of gRPC's status codes, by number. */
+const grpcStatuses = [
+  'OK',
+  'CANCELLED',
+  'UNKNOWN',
+  'INVALID_ARGUMENT',
+  'DEADLINE_EXCEEDED',
+  'NOT_FOUND',
+  'ALREADY_EXISTS',
+  'PERMISSION_DENIED',
+  'RESOURCE_EXHAUSTED',
+  'FAILED_PRECONDITION',
+  'ABORTED',
+  'OUT_OF_RANGE',
+  'UNIMPLEMENTED',
+  'INTERNAL',
+  'UNAVAILABLE',
+  'DATA_LOSS',
+  'UNAUTHENTICATED',
+] as const;
+/** The statuses that OpenTelemetry's conventions count as errors of a gRPC server. */
+const serverFaults: readonly (typeof grpcStatuses)[number][] = [
+  'UNKNOWN',
+  'DEADLINE_EXCEEDED',
+  'UNIMPLEMENTED',
+  'INTERNAL',
+  'UNAVAILABLE',
+  'DATA_LOSS',
+];
+
+type Outcome<Value> = { readonly value: Value } | { readonly error: unknown };
 
 /** Creates and exports the spans of this process. */
 export class OtlpTracing {
@@ -75,23 +116,31 @@ export class OtlpTracing {
       propagation.inject(context.active(), headers);
       const response = await send(headers);
       span.setAttribute('http.response.status_code', response.status);
-      if (response.status >= 400) span.setStatus({ code: SpanStatusCode.ERROR });
+      if (response.status >= 400) markFailed(span, String(response.status));
       return response;
     });
   }
 
   /** Handles a REST request in a server span. */
-  serveHttp<Reply>(
-    { method, path }: { readonly method: string; readonly path: string },
-    headers: IncomingHttpHeaders,
-    handle: () => Reply | Promise<Reply>,
-  ): Promise<Reply> {
-    const attributes = { 'http.request.method': method, 'http.route': path };
-    return inSpan(
+  serveHttp(
+    { method, path, handler }: HttpRoute,
+    request: HttpRequest,
+    outgoing: ServerResponse,
+  ): Promise<HttpReply> {
+    const scheme = outgoing.socket instanceof TLSSocket ? 'https' : 'http';
+    const attributes = { 'http.request.method': method, 'http.route': path, 'url.scheme': scheme };
+    return inServerSpan(
       `${method} ${path}`,
-      { kind: SpanKind.SERVER, attributes },
-      handle,
-      propagation.extract(ROOT_CONTEXT, headers),
+      attributes,
+      request.headers,
+      () => handler(request, outgoing),
+      (span, outcome) => {
+        const failure = 'error' in outcome ? restErrorOf(outcome.error) : undefined;
+        const answer = 'value' in outcome && typeof outcome.value === 'object' ? outcome.value : failure;
+        const status = answer?.status ?? outgoing.statusCode;
+        span.setAttribute('http.response.status_code', status);
+        return status >= 500 ? (failure?.code ?? String(status)) : undefined;
+      },
     );
   }
 
@@ -103,12 +152,12 @@ export class OtlpTracing {
       const name = `${method.service}/${method.method}`;
       const attributes = { 'rpc.system.name': 'grpc', 'rpc.method': name };
       const headers = { traceparent: call.metadata('traceparent'), tracestate: call.metadata('tracestate') };
-      return inSpan(
-        name,
-        { kind: SpanKind.SERVER, attributes },
-        run,
-        propagation.extract(ROOT_CONTEXT, headers),
-      );
+      return inServerSpan(name, attributes, headers, run, (span, outcome) => {
+        const code = 'error' in outcome ? toEtcdError(outcome.error).code : 0;
+        const status = grpcStatuses[code] ?? 'UNKNOWN';
+        span.setAttribute('rpc.response.status_code', status);
+        return serverFaults.includes(status) ? status : undefined;
+      });
     };
   }
 
@@ -123,4 +172,37 @@ export class OtlpTracing {
     ]);
     if (problem !== undefined) diag.error(`spans were not exported: ${problem}`);
   }
+}
+
+/**
+ * Runs a handler in a server span. An error that the client has caused does not mark the span as failed.
+ *
+ * @param record - Adds the outcome to the span. Returns the type of the error if it is the server's.
+ */
+async function inServerSpan<Value>(
+  name: string,
+  attributes: Attributes,
+  headers: IncomingHttpHeaders,
+  handle: () => Value | Promise<Value>,
+  record: (span: Span, outcome: Outcome<Value>) => string | undefined,
+): Promise<Value> {
+  const run = async (span: Span): Promise<Outcome<Value>> => {
+    let outcome: Outcome<Value>;
+    try {
+      outcome = { value: await handle() };
+    } catch (error) {
+      outcome = { error };
+    }
+    const errorType = record(span, outcome);
+    if (errorType !== undefined) markFailed(span, errorType);
+    return outcome;
+  };
+  const parent = propagation.extract(ROOT_CONTEXT, headers);
+  const outcome = await inSpan(name, { kind: SpanKind.SERVER, attributes }, run, parent);
+  if ('error' in outcome) throw outcome.error;
+  return outcome.value;
+}
+
+function markFailed(span: Span, errorType: string): void {
+  span.setAttribute('error.type', errorType).setStatus({ code: SpanStatusCode.ERROR });
 }

@@ -56,7 +56,6 @@ export function traced(route: HttpRoute): HttpRoute {
   if (active === undefined || !active.covers(route.path)) return route;
   return {
     ...route,
-    handler: (request, outgoing) =>
-      active.serveHttp(route, request.headers, () => route.handler(request, outgoing)),
+    handler: (request, outgoing) => active.serveHttp(route, request, outgoing),
   };
 }
