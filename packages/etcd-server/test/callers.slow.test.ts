@@ -88,6 +88,18 @@ it('reports a connection that uses all its streams', async () => {
   await reported(/TOO_MANY_STREAMS.*127.0.0.1/);
 });
 
+it('names the address of a client whose certificate is refused, and the reason', async () => {
+  const issue = () => {
+    const authority = createAuthority({ name: 'other', days: 90 });
+    return { ...issueCertificate(authority, { dnsNames: ['n1'], days: 90 }), ca: authority.cert };
+  };
+  const { endpoint, reported } = await start({ serve: { port: 0, tls: issue() } });
+  const port = Number(new URL(endpoint).port);
+  const socket = connectTls({ host: '127.0.0.1', port, ...issue(), rejectUnauthorized: false });
+  socket.on('error', () => {}).resume();
+  await reported(/TLS_FAILED.*no trusted authority.*client 127.0.0.1/);
+});
+
 it('reports a client that refuses the certificate without an alert', async () => {
   const { cert, key } = issueCertificate(createAuthority({ name: 'other', days: 90 }), {
     dnsNames: ['n1'],

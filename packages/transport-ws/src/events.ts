@@ -79,6 +79,10 @@ export type TransportEvent =
       readonly type: 'connectionRejected';
       readonly reason: RejectReason;
       readonly remote: string;
+      /** With `TLS_FAILED`: the code of the error, such as `ERR_SSL_HTTP_REQUEST` or `INVALID_PURPOSE`. */
+      readonly tlsError?: string;
+      /** Whether `tlsError` says why the caller's certificate was refused. Such rejections are counted separately. */
+      readonly isCertificateRefused?: boolean;
       readonly times: number;
     }
   /** An incoming connection ended before it was up, for a reason other than a refusal. */

@@ -59,6 +59,7 @@ export type EventKind =
   | 'lockAwaited'
   | 'lockHeld'
   | 'otherEpoch'
+  | 'refusedCertificate'
   | 'refusedNode'
   | 'resent'
   | 'restarted'

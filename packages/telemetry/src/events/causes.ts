@@ -21,3 +21,10 @@ export function* causes(error: unknown): Generator<unknown> {
     link = link instanceof Error ? link.cause : undefined;
   }
 }
+
+/** Adds its meaning to the code with which a server has refused a certificate, unless the code speaks for itself. */
+export function describeTlsError(code: string): string {
+  if (code === 'INVALID_PURPOSE') return `${code} (it does not allow the key usage clientAuth)`;
+  const isUntrusted = /^UNABLE_TO_(GET_ISSUER|VERIFY)|SELF_SIGNED|SIGNATURE_FAILURE/.test(code);
+  return isUntrusted ? `${code} (no trusted authority has signed it)` : code;
+}

@@ -53,6 +53,7 @@ const identifyingFields = [
   'preVote',
   'granted',
   'state',
+  'tlsError',
 ];
 const periodMs = 60_000;
 const runsMax = 256;

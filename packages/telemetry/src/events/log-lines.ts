@@ -1,5 +1,7 @@
 /** The log of a node. Turns events into lines with a level and a sentence, formatted for a terminal or as JSON. */
+
 import type { EventDocument } from '../documents/status-documents.js';
+import { describeTlsError } from './causes.js';
 import type { FeedEvent } from './event-feed.js';
 
 type Event = EventDocument['event'];
@@ -25,6 +27,8 @@ export interface LogThreshold {
 export const storageIsFull =
   'the disk is full: only reads, elections and deletions are possible. Free some space or enlarge the disk; the node then accepts writes again without a restart';
 export const snapshotsFail = 'the log grows because snapshots fail';
+
+const rejected = 'rejected a connection from {remote} to the peer port: {reason}';
 
 /** Level and sentence by type of event. `{name}` stands for a field of the event. */
 type Sentences = Readonly<Record<string, readonly [LogLevel, string]>>;
@@ -70,7 +74,7 @@ const sentences: Sentences = {
   peerRefused: ['warn', 'refused {peer} ({refusal.code}): {refusal.reason}'],
   incarnationCorrected: ['warn', 'accepts {peer} again: it runs on the disk that the log names for its id'],
   refusedByPeer: ['warn', 'refused by {peer} ({refusal.code}): {refusal.reason}'],
-  connectionRejected: ['warn', 'rejected a connection from {remote} to the peer port: {reason}'],
+  connectionRejected: ['warn', rejected],
   damaged: ['warn', 'received damaged data from {peer}: {reason}'],
   callbackFailed: ['warn', '{callback} of the transport failed: {reason}'],
   migrationFailed: ['warn', '{message}'],
@@ -161,6 +165,10 @@ function sentenceOf(event: Event): readonly [LogLevel, string] | undefined {
   if (type === 'roleChanged' && event.to === 'leader') return ['info', 'elected for term {term}: {reason}'];
   if (type === 'roleChanged' && event.from === 'leader') return ['warn', 'stepped down: {reason}'];
   if (type === 'campaignStarted' && event.preVote === true) return ['info', 'asks for pre-votes: {reason}'];
+  if (type === 'connectionRejected' && typeof event.tlsError === 'string') {
+    const what = event.isCertificateRefused ? 'its certificate is refused with ' : '';
+    return ['warn', `${rejected}: ${what}${describeTlsError(event.tlsError)}`];
+  }
   if (type === 'failed' && 'error' in event) return ['error', 'the storage failed: {error}'];
   return sentences[type];
 }

@@ -5,6 +5,7 @@ import { adviceFor } from './advice.js';
 import { type ClusterView, isMismatched, type Link } from './cluster-view.js';
 import { type Cause, describeProbe, failsAtTls, isRefused, withReport } from './link-evidence.js';
 import { localCauseOf } from './local-errors.js';
+import { refusedCertificate } from './refused-certificate.js';
 
 /** The location of a fault: a pair of nodes, all links of one node, or all links of the cluster. */
 export interface Place {
@@ -17,7 +18,11 @@ export interface Place {
 /** Returns the most specific cause for which there is evidence. */
 export function explainBreak(place: Place, view: ClusterView): Cause {
   return (
-    expiredCertificate(place, view) ?? refusal(place, view) ?? localFault(place) ?? noConnection(place, view)
+    expiredCertificate(place, view) ??
+    refusal(place, view) ??
+    refusedCertificate(place.links, view) ??
+    localFault(place) ??
+    noConnection(place, view)
   );
 }
 

@@ -11,6 +11,7 @@ const phrases: Readonly<Record<string, string>> = {
   steppedDown: 'stepped down as leader',
   disconnected: 'lost its connection to',
   restarted: 'noticed a restart of',
+  refusedCertificate: 'refused a certificate on its peer port',
   refusedNode: 'refused an unknown node',
   otherEpoch: 'met another epoch on',
   resent: 'had a late ping to',
