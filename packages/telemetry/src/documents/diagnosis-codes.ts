@@ -30,6 +30,7 @@ export type FindingCode =
   | 'JOBS_FAIL'
   | 'LINK_BROKEN'
   | 'LINK_SLOW'
+  | 'LOCK_DELAYED'
   | 'LOCK_HELD'
   | 'NAME_UNRESOLVED'
   | 'NO_FAULT_TOLERANCE'
