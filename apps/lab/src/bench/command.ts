@@ -9,6 +9,11 @@ import { measureEmbedded } from './embedded.js';
 import { measureEngines } from './engine.js';
 import { measureBesideEtcd, measureLargeStore } from './etcd.js';
 import { measureFailover } from './failover.js';
+import { clientCases } from './growth/client-cases.js';
+import { gatewayCases } from './growth/gateway-cases.js';
+import { machineCases } from './growth/machine-cases.js';
+import { measureGrowth } from './growth/measure-growth.js';
+import { packageCases } from './growth/package-cases.js';
 import type { BenchOptions } from './harness.js';
 import { measureIdleClients } from './idle-clients.js';
 import { balancer } from './packages/balancer.js';
@@ -25,6 +30,7 @@ interface Flags {
   readonly only: readonly string[];
   readonly data: string;
   readonly etcd?: string;
+  readonly rows?: string[];
   readonly json?: string;
   readonly out?: string;
 }
@@ -42,6 +48,16 @@ const parts: Readonly<Record<string, Part>> = {
     measure: measureBesideEtcd,
   },
   growth: {
+    title:
+      'Growth: CPU time for each item, and memory for each unit of size, at a usual size and at ten times that',
+    measure: async (options) => [
+      await measureGrowth(
+        { ...packageCases, synod: machineCases, 'etcd-client': clientCases, gateway: gatewayCases },
+        options,
+      ),
+    ],
+  },
+  'large-store': {
     title: 'Large store: `synod etcd`, three processes, 256 puts in flight',
     measure: measureLargeStore,
   },
@@ -77,24 +93,25 @@ const parts: Readonly<Record<string, Part>> = {
   },
 };
 const names = Object.keys(parts);
-/** `growth` does not run by default, because it takes minutes and several gigabytes of memory. */
-const defaultNames = names.filter((name) => name !== 'growth');
+/** These two do not run by default, because they take minutes. `large-store` also needs several gigabytes of memory. */
+const defaultNames = names.filter((name) => name !== 'growth' && name !== 'large-store');
 
 /** The subcommand `bench`. */
 export const command = new Command('bench')
   .description(
     'Measures Synod on this machine. All results come from the same run, so that they are comparable.',
   )
-  .option('--seconds <n>', 'duration of each measurement, except in etcd and growth', parseSeconds, 3)
+  .option('--seconds <n>', 'duration of each measurement, except in etcd and large-store', parseSeconds, 3)
   .option('--only <parts>', `comma-separated: ${names.join(', ')}`, someOf(names), defaultNames)
   .option('--data <dir>', 'directory for durable data, on the disk to measure', os.tmpdir())
   .option('--etcd <program>', 'the etcd to compare with (default: the one in the PATH, if any)')
+  .option('--rows <texts...>', 'in growth: only the rows whose package or item contains one of the texts')
   .option('--out <file>', 'also writes the tables to a file, as Markdown')
   .option('--json <file>', 'also writes the results to a file')
   .addHelpText('after', '\nExample:\n  $ npm run bench -- --only engine,embedded --seconds 5')
   .action(run);
 
-async function run({ seconds, only, data, etcd, json, out }: Flags): Promise<void> {
+async function run({ seconds, only, data, etcd, rows, json, out }: Flags): Promise<void> {
   const results: Record<string, unknown> = { machine: machine(), seconds };
   let markdown = '';
   const print = (text: string): void => {
@@ -109,8 +126,8 @@ async function run({ seconds, only, data, etcd, json, out }: Flags): Promise<voi
     if (!only.includes(name)) continue;
     print(`### ${title}\n`);
     const directory = await temporaryDirectory('bench', data);
-    const tables = await measure({ directory, durationMs: seconds * 1000, etcd }).finally(cleanUp);
-    for (const rows of tables) print(`${alignedTable(rows)}\n`);
+    const tables = await measure({ directory, durationMs: seconds * 1000, etcd, rows }).finally(cleanUp);
+    for (const table of tables) print(`${alignedTable(table)}\n`);
     results[name] = tables.flat();
   }
   if (out !== undefined) await writeFile(out, markdown);

@@ -45,6 +45,12 @@ export interface NodeLimits {
    */
   readonly stalledBytesMax?: number | undefined;
   /**
+   * Size in bytes of the committed entries that wait to be applied, at which a node takes no more: a follower drops the
+   * leader's entries and gets them again later, and a leader refuses proposals. Each entry counts 256 bytes extra.
+   * Default 256 MiB, or a quarter of the heap's limit if that is less.
+   */
+  readonly unappliedBytesMax?: number | undefined;
+  /**
    * Once the pending messages to a peer reach this size in bytes, they are sent without waiting for more. Default 1
    * MiB.
    */
@@ -100,7 +106,11 @@ const payloadBytesMin = 768;
  *
  * @throws InvalidArgumentError that names the first limit that is out of range, or two that are incompatible.
  */
-export function resolveLimits(limits: NodeLimits, externalLimits: ExternalLimits = noExternalLimits): Limits {
+export function resolveLimits(
+  limits: NodeLimits,
+  externalLimits: ExternalLimits = noExternalLimits,
+  heapBytes = Number.POSITIVE_INFINITY,
+): Limits {
   const resolve = (name: keyof NodeLimits, defaultValue: number, least: number, most?: number) =>
     parseInteger(limits[name] ?? defaultValue, name, least, most);
   const commandBytesMax = resolveCommandBytes(limits, externalLimits);
@@ -125,6 +135,7 @@ export function resolveLimits(limits: NodeLimits, externalLimits: ExternalLimits
     callTimeoutMs: resolve('callTimeoutMs', 5000, 1),
     savesInFlightMax: resolve('savesInFlightMax', 16, 1),
     stalledBytesMax: resolve('stalledBytesMax', 64 * mebibyte, 0),
+    unappliedBytesMax: resolve('unappliedBytesMax', Math.min(Math.floor(heapBytes / 4), 256 * mebibyte), 1),
     payloadBytesGoal: resolve('payloadBytesGoal', mebibyte, 1),
     applyEntriesMax: resolve('applyEntriesMax', 1000, 1),
     snapshotChunkBytes,

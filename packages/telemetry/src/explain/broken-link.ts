@@ -5,6 +5,7 @@ import { adviceFor } from './advice.js';
 import { type ClusterView, isMismatched, type Link } from './cluster-view.js';
 import { type Cause, describeProbe, failsAtTls, isRefused, withReport } from './link-evidence.js';
 import { localCauseOf } from './local-errors.js';
+import { refusedCertificate } from './refused-certificate.js';
 
 /** The location of a fault: a pair of nodes, all links of one node, or all links of the cluster. */
 export interface Place {
@@ -17,7 +18,11 @@ export interface Place {
 /** Returns the most specific cause for which there is evidence. */
 export function explainBreak(place: Place, view: ClusterView): Cause {
   return (
-    expiredCertificate(place, view) ?? refusal(place, view) ?? localFault(place) ?? noConnection(place, view)
+    expiredCertificate(place, view) ??
+    refusal(place, view) ??
+    refusedCertificate(place.links, view) ??
+    localFault(place) ??
+    noConnection(place, view)
   );
 }
 
@@ -66,14 +71,19 @@ function localFault({ between, links }: Place): Cause | undefined {
 
 function noConnection(place: Place, view: ClusterView): Cause {
   const unseen = unseenNodes(place, view);
-  const cause = describeBreak(place, unseen);
+  const { cause, details } = describeBreak(place, unseen);
   const failed = place.links.find(failsRemotely);
   if (failed?.probe?.result === 'unresolved')
-    return { code: 'NAME_UNRESOLVED', cause, next: `Check that name, and the DNS on ${failed.from}.` };
+    return {
+      code: 'NAME_UNRESOLVED',
+      cause,
+      details,
+      next: `Check that name, and the DNS on ${failed.from}.`,
+    };
   const next =
     'Check the addresses, and the routes and firewalls in both directions. Ask a node on the other side too.';
   return withReport(
-    { code: 'LINK_BROKEN', cause: cause + describeEnds(place, unseen), next },
+    { code: 'LINK_BROKEN', cause, details: details + describeEnds(place, unseen), next },
     place.nodes,
     view,
   );
@@ -87,14 +97,14 @@ function unseenNodes({ links }: Place, { nodes }: ClusterView): readonly NodeId[
     .filter((id) => links.some(({ peer }) => peer === id));
 }
 
-function describeBreak({ nodes, between, links }: Place, unseen: readonly NodeId[]): string {
+function describeBreak({ nodes, between, links }: Place, unseen: readonly NodeId[]) {
+  const cause = `There is no connection between ${between}.`;
   const doPacketsVanish = links.every(({ probe }) => probe === undefined || probe.result === 'unreachable');
-  if (unseen.length > 0 || !doPacketsVanish)
-    return `There is no connection between ${between}.${describeAttempt(links)}`;
+  if (unseen.length > 0 || !doPacketsVanish) return { cause, details: describeAttempt(links) };
   // If all ends run and their packets just vanish, the attempts to connect add nothing. They are in the evidence.
-  if (nodes.length > 1) return `There is no connection between ${between}.`;
+  if (nodes.length > 1) return { cause, details: '' };
   const others = distinct(links.flatMap(({ from, peer }) => [from, peer])).filter((id) => id !== nodes[0]);
-  return `${nodes[0]} is cut off from ${formatList(others)}.`;
+  return { cause: `${nodes[0]} is cut off from ${formatList(others)}.`, details: '' };
 }
 
 /** Returns a sentence, with a leading space, about how an attempt to connect has failed; empty if none has. */

@@ -1,4 +1,5 @@
 /** Describes what the nodes remember of the last minutes. */
+import type { EventKind } from '../documents/diagnosis-codes.js';
 import type { Finding, Occurrence, PastEvent } from '../documents/explain-documents.js';
 import { formatDuration } from '../signals/quantities.js';
 import type { ClusterView, Observed } from './cluster-view.js';
@@ -10,6 +11,7 @@ const phrases: Readonly<Record<string, string>> = {
   steppedDown: 'stepped down as leader',
   disconnected: 'lost its connection to',
   restarted: 'noticed a restart of',
+  refusedCertificate: 'refused a certificate on its peer port',
   refusedNode: 'refused an unknown node',
   otherEpoch: 'met another epoch on',
   resent: 'had a late ping to',
@@ -21,7 +23,7 @@ const phrases: Readonly<Record<string, string>> = {
   lockAwaited: 'saw callers wait for a lock',
   lockHeld: 'saw callers wait long for a lock',
   scheduleOverdue: 'saw an overdue schedule',
-};
+} satisfies Record<EventKind, string>;
 
 /** Returns the events of all nodes, oldest first. */
 export function historyOf({ history, refusals, timeMs }: ClusterView): readonly PastEvent[] {
@@ -31,7 +33,7 @@ export function historyOf({ history, refusals, timeMs }: ClusterView): readonly 
 }
 
 /** Returns the evidence of a finding: one fact for each occurrence. */
-export function factsOf(occurrences: readonly Observed[]): Finding['evidence'] {
+export function factsOf(occurrences: readonly Observed<string>[]): Finding['evidence'] {
   return occurrences.map((each) => ({ node: each.id, fact: describeOccurrence(each) }));
 }
 

@@ -10,7 +10,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import type { NodeId } from '@synod/core';
-import { ownerOnly, retryWhileInUse } from '@synod/node/internal';
+import { diskSpaceOf, ownerOnly, retryWhileInUse } from '@synod/node/internal';
 
 /** Where and how much a node records. */
 export interface RecordOptions {
@@ -40,7 +40,7 @@ export interface RecordingFile {
   /** Number of the file within its run. */
   readonly part: number;
   /** Abbreviated id of the data directory that the node used. */
-  readonly incarnation: string | undefined;
+  readonly incarnation: string;
   bytes: number;
   /** Time of the last write, by `Date.now()`. */
   writtenMs: number;
@@ -89,8 +89,8 @@ export class RecordingFiles {
     await fs.mkdir(policy.directory, { recursive: true, mode: ownerOnly.directory });
     const files: RecordingFile[] = [];
     for (const name of await fs.readdir(policy.directory)) {
-      const [, node, run, part, incarnation, extension] =
-        /^(.+)\.(\d{1,9})\.(\d{1,9})(?:-(\w+))?(\.\w+)$/.exec(name) ?? [];
+      const [, node, run, part, incarnation = '', extension] =
+        /^(.+)\.(\d{1,9})\.(\d{1,9})-(\w+)(\.\w+)$/.exec(name) ?? [];
       if (node !== owner.node || extension !== recordingExtension) continue;
       const file = path.join(policy.directory, name);
       const { size, mtimeMs } = await fs.stat(file);
@@ -184,8 +184,8 @@ export class RecordingFiles {
       writtenMs: Date.now(),
     };
     await fs.mkdir(directory, { recursive: true, mode: ownerOnly.directory });
-    const { bavail, bsize } = await fs.statfs(directory);
-    if (bavail * bsize < neededBytes + freeBytesMin) throw new Error('the disk is almost full');
+    const { freeBytes } = await diskSpaceOf(directory, await fs.statfs(directory));
+    if (freeBytes < neededBytes + freeBytesMin) throw new Error('the disk is almost full');
     // Only the owner may read the file, because it contains keys and values.
     this.#open = { file, handle: await fs.open(file.path, 'wx', ownerOnly.file) };
     this.#files.push(file);
