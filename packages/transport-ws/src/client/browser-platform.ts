@@ -42,7 +42,6 @@ export const platform: ClientPlatform = {
     };
     return callbacks;
   },
-  warn: (message) => console.warn(message),
   dial(url, { onOpen, onMessage, onClose }) {
     const socket = new WebSocket(url);
     socket.binaryType = 'arraybuffer';

@@ -56,7 +56,7 @@ export interface WebSocketClientOptions {
     | undefined;
   /** Limits that differ from the defaults. */
   readonly limits?: Optional<ClientLimits> | undefined;
-  /** Called with each event. Default: a warning for a refusal, for five failed attempts, and for a handler's error. */
+  /** Called with each event. Default: handlers' errors are logged, and on Node.js also failures to connect. */
   readonly onEvent?: ((event: ClientEvent) => void) | undefined;
 }
 
@@ -65,7 +65,6 @@ export interface ClientSettings extends ExchangeSettings {
   readonly url: string;
   readonly limits: ClientLimits;
   readonly callbacks: ClientCallbacks<ClientEvent>;
-  readonly hasListener: boolean;
   /** `undefined` if the client does not reconnect. */
   readonly backoff: Backoff | undefined;
   /** Returns the credentials for an attempt. */
@@ -112,7 +111,6 @@ export function parseClientOptions(options: WebSocketClientOptions): ClientSetti
     limits: parseLinkLimits(limits, defaultClientLimits),
     handlers: new Map(),
     callbacks: platform.callbacksOf<ClientEvent>(onEvent && parseFunction(onEvent, 'onEvent')),
-    hasListener: onEvent !== undefined,
     keepsMessages: true,
     backoff: reconnect === false ? undefined : parseBackoff(reconnect),
     credentials: async () =>

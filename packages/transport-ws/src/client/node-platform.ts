@@ -5,12 +5,31 @@ import { type CallbackEvent, Callbacks } from '../callbacks.js';
 import { linkSocketOptions, nodeLinkPlatform } from '../link/node-link.js';
 import type { ClientPlatform } from './client-socket.js';
 
+/** Without `onEvent`, this many failures in a row cause a warning. */
+const silentFailuresMax = 5;
+
 /** The platform of Node.js. */
 export const platform: ClientPlatform = {
   ...nodeLinkPlatform,
-  callbacksOf: <Event>(onEvent: ((event: Event | CallbackEvent) => void) | undefined) =>
-    new Callbacks<Event>(onEvent),
-  warn: (message) => emitWarning(message, { type: 'SynodTransportWarning' }),
+  callbacksOf<Event extends { readonly type: string; readonly reason?: string }>(
+    onEvent: ((event: Event | CallbackEvent) => void) | undefined,
+  ) {
+    const callbacks = new Callbacks<Event>(onEvent);
+    if (onEvent !== undefined) return callbacks;
+    // A browser shows failed connections in its console, but a process would wait in silence.
+    let failures = 0;
+    const warn = ({ type, reason }: Event): void => {
+      if (type === 'up') failures = 0;
+      if (type === 'refused' || (type === 'retrying' && ++failures === silentFailuresMax))
+        emitWarning(`a WebSocket client cannot connect: ${reason}`, { type: 'SynodTransportWarning' });
+    };
+    return {
+      guard: callbacks.guard,
+      createController: () => callbacks.createController(),
+      handlerFailed: callbacks.handlerFailed.bind(callbacks),
+      onEvent: warn,
+    };
+  },
   dial(url, { onOpen, onMessage, onClose }, messageBytesMax) {
     return new WebSocket(url, { ...linkSocketOptions(messageBytesMax), autoPong: true, lookup: sharedLookup })
       .on('open', onOpen)

@@ -51,8 +51,6 @@ export function createWebSocketClient(options: WebSocketClientOptions): WebSocke
 
 /** The backoff starts anew only after a connection that has lasted this long. */
 const stableMs = 5000;
-/** Without `onEvent`, this many failures in a row cause a warning. */
-const silentFailuresMax = 5;
 
 class Client implements WebSocketClient {
   id: string | undefined;
@@ -70,7 +68,6 @@ class Client implements WebSocketClient {
   readonly #connections = new Map<BatchLink, (reason: string) => void>();
   #cancelRetry: (() => void) | undefined;
   #closing: Promise<void> | undefined;
-  #failures = 0;
 
   constructor(settings: ClientSettings) {
     this.#settings = settings;
@@ -132,7 +129,6 @@ class Client implements WebSocketClient {
         this.id = id;
         this.#link = link;
         this.#nextLink = this.#newLink();
-        this.#failures = 0;
         this.#started?.resolve();
         callbacks.onEvent({ type: 'up', id });
       },
@@ -153,7 +149,7 @@ class Client implements WebSocketClient {
 
   /** Retries or stops, because the newest connection or attempt is of no further use. */
   #onLeft(reason: string, isRefused: boolean): void {
-    const { backoff, clock, callbacks, hasListener } = this.#settings;
+    const { backoff, clock, callbacks } = this.#settings;
     const wasUp = this.#link !== undefined;
     const isClosed = this.#isClosed;
     const delayMs = isClosed || isRefused ? undefined : backoff?.afterFailure();
@@ -171,8 +167,6 @@ class Client implements WebSocketClient {
     if (wasUp) callbacks.onEvent({ type: 'down', reason });
     if (isRefused) callbacks.onEvent({ type: 'refused', reason });
     if (delayMs !== undefined) callbacks.onEvent({ type: 'retrying', reason, delayMs });
-    if (!hasListener && !isClosed && (isRefused || ++this.#failures === silentFailuresMax))
-      platform.warn(`a WebSocket client has no connection: ${reason}`);
   }
 
   /** Fails `start`, the calls that wait for a connection, and later calls. */
