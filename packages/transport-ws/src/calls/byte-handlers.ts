@@ -1,11 +1,30 @@
-/** The serving side of calls with bytes, which only the mesh has. */
+/** Calls with bytes, which only the mesh has. */
 import { SynodError } from '@synod/core';
 import { describeValue, isBytes, isDetached } from '@synod/core/toolkit';
 import type { CallHandler } from './call-handler.js';
 import { indefiniteFailure } from './exchange-error.js';
 import type { Handler } from './exchange-settings.js';
+import type { OutgoingCalls } from './outgoing-calls.js';
 import { nothing } from './payload.js';
 import type { ServedCall } from './served-call.js';
+
+/**
+ * Makes a call with bytes. It fails at once if there is no room.
+ *
+ * @param payload - Data for the handler. Copied.
+ */
+export function callWithBytes(
+  calls: OutgoingCalls,
+  method: string,
+  payload: Uint8Array,
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Promise<Uint8Array<ArrayBuffer>> {
+  return new Promise((resolve, reject) => {
+    const sink = { resolve: (answer: Uint8Array) => resolve(new Uint8Array(answer)), reject };
+    calls.open(method, payload, timeoutMs, signal, sink, false);
+  });
+}
 
 /** Runs a user's handler in its turn. A synchronous answer is queued before other code can run and reuse its buffer. */
 export function byteHandlerOf(handler: CallHandler): Handler {

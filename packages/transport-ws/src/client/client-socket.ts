@@ -21,6 +21,8 @@ export type ClientCallbacks<Event> = ExchangeSettings['callbacks'] & { onEvent(e
 
 /** What a client needs from its platform. */
 export interface ClientPlatform extends LinkPlatform {
-  callbacksOf<Event extends { readonly type: string; readonly reason?: string }>(onEvent: ((event: Event | CallbackEvent) => void) | undefined): ClientCallbacks<Event>;
+  callbacksOf<Event extends { readonly type: string; readonly reason?: string }>(
+    onEvent: ((event: Event | CallbackEvent) => void) | undefined,
+  ): ClientCallbacks<Event>;
   dial(url: string, listener: SocketListener, messageBytesMax: number): ClientSocket;
 }
