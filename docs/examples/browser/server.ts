@@ -4,10 +4,7 @@ import { createWebSocketServer, type IncomingCall, typedCalls, withSchema } from
 import { machine, open } from 'synod';
 import { z } from 'zod';
 
-const counter = machine({
-  initial: { total: 0 },
-  commands: { add: (state, n: number) => (state.total += n) },
-});
+const counter = machine({ initial: { total: 0 }, commands: { add: (s, n: number) => (s.total += n) } });
 const node = await open({ machine: counter, id: 'n1', directory: 'data/browser' }); // replicate it with `peers`
 export const methods = {
   add: withSchema(z.int().min(1).max(10), (n) => node.commands.add(n)),
