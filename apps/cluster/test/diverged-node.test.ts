@@ -85,7 +85,7 @@ it('the copy keeps the state that "synod resync" replaces, also if another node 
   expect(await read(diverged)).toMatchObject({ value: 'other' });
 });
 
-it('a state is kept by deleting diverged.mark, if the only node that has not diverged is lost', async () => {
+it('a disputed state is not served until "synod resync --keep" has chosen one', async () => {
   // With a snapshot after each command, a restart repairs no state.
   const { data, nodes, start, put } = await startCluster(1);
   // Each node stores another value.
@@ -100,21 +100,23 @@ it('a state is kept by deleting diverged.mark, if the only node that has not div
     return apply.call(this, index, at < 0 ? command : Buffer.from(command).fill(`${count++}`, at, at + 1));
   });
   await put('different');
-  const markOf = (id: string) => path.join(data, id, 'diverged.mark');
-  const marked = () => ids.filter((id) => fs.existsSync(markOf(id)));
-  await waitFor('two marks', async () => marked().length === 2);
+  await waitFor('three marks', async () =>
+    ids.every((id) => fs.existsSync(path.join(data, id, 'disputed.mark'))),
+  );
   vi.restoreAllMocks();
-  const [kept = '', other = ''] = marked();
-  const lost = ids.find((id) => !marked().includes(id)) ?? '';
-  for (const id of [lost, kept, other]) await nodes[ids.indexOf(id)]?.host.close();
+  const [kept = '', other = '', lost = ''] = ids;
+  for (const node of nodes) await node.host.close();
 
-  fs.rmSync(markOf(kept));
   nodes.splice(0, nodes.length, ...(await Promise.all([kept, other].map(start))));
   const [keptUrl = '', otherUrl = ''] = nodes.flatMap(({ clientUrls }) => clientUrls);
+  const statusAt = async (target: string) => (await fetch(`${keptUrl}${target}`)).status;
+  expect(await adviceAt(keptUrl, 'STATE_DISPUTED')).toContain('synod resync --keep');
+  expect([await statusAt('/v1/kv/different'), await statusAt('/livez')]).toEqual([503, 200]);
+  const run = (...args: string[]) => waitFor(args.join(' '), async () => (await runSynod(args)).code === 0);
+  await run('resync', '--keep', '--endpoint', keptUrl);
   const read = (url: string) => eventually(() => fetchJson<{ value: string }>(`${url}/v1/kv/different`));
   const { value } = await read(keptUrl);
   expect(value).toMatch(/^\dalue$/);
-  const run = (...args: string[]) => waitFor(args.join(' '), async () => (await runSynod(args)).code === 0);
   await run('member', 'remove', lost, '--endpoint', keptUrl);
   await run('resync', '--endpoint', otherUrl);
   await put('next');

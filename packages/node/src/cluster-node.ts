@@ -169,10 +169,21 @@ export interface ClusterNode<Result> {
    *
    * @returns Resolves when the snapshot has been requested.
    * @throws `NotReadyError` after 1.5 seconds, unless a majority has confirmed the leader's state, or all voters have been
-   * compared and no majority agrees. Also on the leader, and without a leader. Its message says what to do.
+   * compared and the state is not disputed. Also on the leader, and without a leader. Its message says what to do.
    * @throws SynodError `UNSUPPORTED` with Multi-Paxos.
    */
   requestSnapshot(): Promise<void>;
+
+  /**
+   * Declares the state of this voter correct when no majority agrees on one, as after {@link StateDisputedError}. The
+   * node serves again, and the nodes with other states count as diverged. Does nothing if the node already serves.
+   *
+   * **If this state is the wrong one, acknowledged writes are lost**, so copy the data directories first.
+   *
+   * @throws `NotReadyError` if the states cannot be compared within 1.5 seconds, for example without a leader.
+   * @throws InvalidArgumentError on a learner, or if a majority has another state.
+   */
+  keepState(): Promise<void>;
 
   /** Returns the state of this node. */
   status(): NodeStatus;

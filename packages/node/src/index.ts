@@ -29,6 +29,7 @@ export {
   OutcomeUnknownError,
   OverloadedError,
   ReplicaFailedError,
+  StateDisputedError,
   StateDivergedError,
   TimedOutError,
 } from './contracts/errors.js';

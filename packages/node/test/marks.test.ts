@@ -71,14 +71,17 @@ describe.each(engineNames)('with %s', (engine) => {
     expect(nodes.storages.get(follower)?.incarnations.marks?.has('diverged')).toBe(false);
   });
 
-  it('one replica stays in service when no two states are equal, whichever is elected', async () => {
+  it('the chosen replica stays in service when no two states are equal, whichever is elected', async () => {
     const cluster = await startCluster(engine, { snapshotEntries: 1 });
-    const { member, restart, pass, leader, write, diverged, follower, other } = cluster;
+    const { nodes, member, restart, pass, leader, write, diverged, follower, other } = cluster;
     const { id } = leader();
     member(follower).counter.total = 77;
     member(other).counter.total = 88;
     await write();
     await pass(11);
+    expect(diverged()).toEqual(ids);
+    await nodes.eventually(() => member(id).node.keepState());
+    await pass(1);
     for (const each of [follower, other]) await restart(each);
     await member(id).node.stop();
     await pass(15);
@@ -88,7 +91,7 @@ describe.each(engineNames)('with %s', (engine) => {
     expect((await write()).result.total).toBe(3);
   });
 
-  it('the first voter returns to service when all have diverged', async () => {
+  it('no voter returns to service when all have diverged, until one is chosen', async () => {
     const { nodes, member, restart, pass, write, diverged } = await startCluster(engine, {
       snapshotEntries: 1,
     });
@@ -97,6 +100,9 @@ describe.each(engineNames)('with %s', (engine) => {
     await pass(0.5);
     for (const id of ids) await nodes.storages.get(id)?.incarnations.mark?.('diverged', '1');
     for (const id of ids) await restart(id);
+    await pass(15);
+    expect(diverged()).toEqual(ids);
+    await nodes.eventually(() => member('n1').node.keepState());
     await pass(15);
     expect(diverged()).toEqual(['n2', 'n3']);
     expect((await write()).result.total).toBe(2);

@@ -171,6 +171,8 @@ describe('a wrong follower', () => {
     await cluster.applyWrongly({ b: 50 });
     await cluster.untilDiverged('b');
     await cluster.restartAndWait('b');
+    await cluster.eventually(() => cluster.node('a').keepState());
+    await cluster.pass(2000);
     for (const id of lost) {
       await cluster.expectRefusal('b', new RegExp(`voters? ${id}.* not been compared`));
       await cluster.ended(cluster.node('a').members.remove(id));
@@ -217,18 +219,18 @@ describe.each(engineNames)('with %s', (engine) => {
   it.each([
     ['b', 'c'],
     ['c', 'b'],
-  ])('the state of %s is kept without its mark, if the only node in service is lost', async (kept, other) => {
+  ])('the state of %s is kept on request, if the only node in service is lost', async (kept, other) => {
     const cluster = await Cluster.of(engine, three);
     await cluster.applyWrongly({ a: 50, [other]: 70 });
     await cluster.untilDiverged('b', 'c');
+    await cluster.eventually(() => cluster.node('a').keepState());
+    await cluster.pass(100);
     cluster.crash('a');
     await cluster.pass(2000);
-    await cluster.node(kept).stop();
-    const storage = cluster.storages.get(kept)?.reopen() ?? expect.unreachable();
-    await storage.incarnations.mark?.('diverged', undefined);
-    cluster.storages.set(kept, storage);
     await cluster.restartAndWait(kept);
     await cluster.restartAndWait(other);
+    await cluster.eventually(() => cluster.node(kept).keepState());
+    await cluster.pass(2000);
     await cluster.ended(cluster.node(kept).members.remove('a'));
     if (engine === 'raft') await cluster.resync(other);
     else await replace(cluster, other, kept);

@@ -58,11 +58,12 @@ export function addResyncCommand(program: Command): void {
   addEndpointFlags(
     program.command('resync').description('replace the state of one node with a snapshot from the leader'),
   )
+    .option('--keep', 'instead, declare the state of this voter correct if no majority agrees on one')
     .addHelpText(
       'after',
       `
 Use this for a node whose status says that its state differs from the others. --endpoint is the address of that node, not of
-the gateway. The node continues to vote meanwhile. The command works only with Raft.
+the gateway. The node continues to vote meanwhile. Without --keep, the command works only with Raft.
 The node refuses while a voter has not been compared and no majority has confirmed the leader's state.
 The state that is replaced can be the correct one, so follow "When replicas hold different states" in the guide
 "Running a cluster".
@@ -73,14 +74,17 @@ Example:
     .action(resync);
 }
 
-async function resync(flags: EndpointFlags): Promise<void> {
+async function resync(flags: EndpointFlags & { readonly keep?: boolean }): Promise<void> {
   const urls = parseEndpoints(flags);
   // With several URLs, the client could fail over to a healthy node and replace that node's state instead.
   if (urls.length > 1)
     throw new InvalidArgumentError(
       `--endpoint has ${urls.length} URLs, but resync replaces the state of one node: give only the URL of that node`,
     );
-  const { document } = await requestOnce<ResyncDocument>(flags, 'POST', '/v1/resync', 'requested');
+  const target = flags.keep ? '/v1/resync?keep' : '/v1/resync';
+  const { document } = await requestOnce<ResyncDocument>(flags, 'POST', target, 'requested');
+  if (flags.keep)
+    return printLine(`${document.node} serves its state; synod explain shows which nodes to repair`);
   printLine(
     `${document.node} has requested a snapshot from the leader; synod status shows when it is available again. An election cancels the request`,
   );

@@ -128,7 +128,7 @@ function Copy({ id, copies }: { readonly id: string; readonly copies: KeyCopies 
 }
 
 function explain(node: NodeViewDocument, findings: readonly Finding[]): string {
-  const diverged = findings.find(({ code }) => code === 'STATE_DIVERGED');
+  const diverged = findings.find(({ code }) => code === 'STATE_DIVERGED' || code === 'STATE_DISPUTED');
   if (diverged !== undefined) return `${diverged.cause} ${diverged.next}`;
   if (!node.reachable && node.process?.state === 'stopped') {
     // Show only the first line, which has the error and any advice. The rest lists causes or a stack trace.

@@ -54,6 +54,7 @@ const codesByStatus: Readonly<Record<number, readonly string[]>> = {
     'STORAGE_CLOSED',
     'STORAGE_FULL',
     'STATE_DIVERGED',
+    'STATE_DISPUTED',
     'CORRUPT',
     'FROZEN',
     'NOT_READY',

@@ -26,7 +26,11 @@ const checks = {
  * @param open - Returns the backend, or throws while the node is starting.
  */
 export function probeRoutes(open: () => Backend): readonly HttpRoute[] {
-  const live = (request: HttpRequest) => probe(open(), ['serializable_read'], request);
+  const live = (request: HttpRequest) => {
+    // A dispute concerns all voters. Restarting them again and again would keep them from settling it.
+    const isDisputed = open().kv.node.divergence?.code === 'STATE_DISPUTED' && request.rest === '';
+    return probe(open(), isDisputed ? [] : ['serializable_read'], request);
+  };
   const ready = (request: HttpRequest) => probe(open(), Object.keys(checks), request);
   return [
     route('GET', '/version', 'monitor', () => version(open())),

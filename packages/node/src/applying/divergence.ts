@@ -3,13 +3,16 @@
  * calls, takes and sends no snapshots, and tries to give up the leadership, but it still votes. A mark (a durable flag
  * in the storage) keeps it diverged across restarts. The divergence ends when a comparison of the nodes' digests
  * confirms the state (see `state-check.ts`), or when a peer's snapshot has replaced the state.
+ *
+ * A node whose state is disputed behaves alike, but has another mark. Nobody has outvoted it, so it still counts in
+ * comparisons, and a quorum can be recovered from its directory.
  */
 
 import { type EngineKind, type LogIndex, type NodeId, votersOf } from '@synod/core';
 import type { Proposals } from '../calls/proposals.js';
 import type { Reads } from '../calls/reads.js';
-import { StateDivergedError } from '../contracts/errors.js';
-import type { EventStream } from '../contracts/events.js';
+import { StateDisputedError, StateDivergedError } from '../contracts/errors.js';
+import type { EventStream, RuntimeEvent } from '../contracts/events.js';
 import type { AppliedState } from '../shared-parts/applied-state.js';
 import type { EngineDriver } from '../shared-parts/engine-driver.js';
 import type { Lifecycle } from '../shared-parts/lifecycle.js';
@@ -33,7 +36,8 @@ interface Dependencies {
   readonly sender: SnapshotSender;
 }
 
-const markName = 'diverged';
+/** Why a node does not serve its state. Also the name of its mark. */
+type Doubt = 'diverged' | 'disputed';
 
 /** Interval in ticks at which a diverged leader retries transferring its leadership. */
 const transferRetryTicks = 20;
@@ -57,18 +61,31 @@ export class Divergence {
 
   /** If the node was diverged before its restart, treats it as diverged until its state is confirmed or replaced. */
   recover(): void {
-    const mark = this.#deps.marks.get(markName);
+    const { marks } = this.#deps;
+    const doubt = marks.get('diverged') === undefined ? 'disputed' : 'diverged';
+    const mark = marks.get(doubt);
     if (mark === undefined) return;
     this.needsComparison = true;
-    void this.#begin(Number(mark) || 0);
+    void this.#begin(doubt, Number(mark) || 0);
   }
 
-  /** Handles a comparison in which the states of some members differed. */
+  /** Whether this node refuses calls because the voters differ without a majority. */
+  get isDisputed(): boolean {
+    return this.#deps.applied.divergence instanceof StateDisputedError;
+  }
+
+  /** Handles a comparison in which the states of some members differed from the one that counts as correct. */
   found(index: LogIndex, differing: readonly NodeId[]): void {
-    const emit = () => this.#deps.events.emit({ type: 'stateDiverged', index, differing });
-    if (!differing.includes(this.#deps.id)) return emit();
-    // A listener may end the process, so the mark must be durable first.
-    void this.#begin(index).then(() => this.#deps.applied.divergence !== undefined && emit());
+    const event = { type: 'stateDiverged', index, differing } as const;
+    if (differing.includes(this.#deps.id)) this.#beginAndEmit('diverged', event);
+    else this.#deps.events.emit(event);
+  }
+
+  /** Handles a comparison of `members` in which voters differed without a majority. An outvoted node keeps its mark. */
+  disputed(index: LogIndex, members: readonly NodeId[]): void {
+    const isDisputed = this.isDisputed || this.#deps.applied.divergence === undefined;
+    const event = { type: 'stateDiverged', index, differing: members, isDisputed } as const;
+    this.#beginAndEmit(isDisputed ? 'disputed' : 'diverged', event);
   }
 
   /** Must be called after the snapshot at `index` has replaced the state. A peer's snapshot ends the divergence. */
@@ -82,7 +99,7 @@ export class Divergence {
     const { marks, events } = this.#deps;
     this.#deps.applied.divergence = undefined;
     this.needsComparison = false;
-    void marks.set(markName, undefined);
+    for (const doubt of ['disputed', 'diverged']) void marks.set(doubt, undefined);
     events.emit({ type: 'stateRepaired' });
   }
 
@@ -92,7 +109,8 @@ export class Divergence {
    */
   tick(): void {
     const { applied, driver } = this.#deps;
-    if (applied.divergence === undefined || driver.leader !== this.#deps.id) {
+    // In a dispute, no other voter could serve either.
+    if (applied.divergence === undefined || this.isDisputed || driver.leader !== this.#deps.id) {
       this.#leaderTicks = 0;
       return;
     }
@@ -105,16 +123,21 @@ export class Divergence {
     if (target !== undefined) driver.step({ type: 'transferLeadership', to: target.id });
   }
 
-  /** Marks this node as diverged and fails its reads and proposals. Resolves after the attempt to store the mark. */
-  #begin(index: LogIndex): Promise<void> {
+  #beginAndEmit(doubt: Doubt, event: RuntimeEvent & { readonly type: 'stateDiverged' }): void {
+    const { applied, events } = this.#deps;
+    // A listener may end the process, so the mark must be durable first.
+    void this.#begin(doubt, event.index).then(() => applied.divergence !== undefined && events.emit(event));
+  }
+
+  /** Marks this node and fails its reads and proposals. Resolves after the attempt to store the mark. */
+  #begin(doubt: Doubt, index: LogIndex): Promise<void> {
     const { id, engineKind, applied, digest, reads, proposals, taker, sender, marks } = this.#deps;
     const awaitsComparison = this.needsComparison && digest !== undefined;
-    const error = new StateDivergedError(
-      id,
-      applied.divergence?.index ?? index,
-      engineKind,
-      awaitsComparison,
-    );
+    const firstIndex = applied.divergence?.index ?? index;
+    const error =
+      doubt === 'disputed'
+        ? new StateDisputedError(id, firstIndex, awaitsComparison)
+        : new StateDivergedError(id, firstIndex, engineKind, awaitsComparison);
     applied.divergence = error;
     reads.endAll(error);
     // Fail the pending proposals too, because their results would be computed from the diverged state.
@@ -122,6 +145,6 @@ export class Divergence {
     void taker.abandon('the state has diverged');
     // A peer that installed the wrong state could help it to a majority.
     sender.endAll('the state has diverged');
-    return marks.set(markName, String(error.index));
+    return marks.set(doubt, String(error.index));
   }
 }

@@ -69,7 +69,12 @@ const shortAnswerBytesMax = 1024;
 /** Maximum number of start ids for which the highest sequence number is remembered. */
 const startsMax = 1024;
 /** Error codes of a node that no longer serves calls. A remote caller gets `PEER_STOPPED` and can try another node. */
-export const stoppedCodes: readonly string[] = ['CLOSED', 'REPLICA_FAILED', 'STATE_DIVERGED'];
+export const stoppedCodes: readonly string[] = [
+  'CLOSED',
+  'REPLICA_FAILED',
+  'STATE_DIVERGED',
+  'STATE_DISPUTED',
+];
 
 /** The calls of one node. */
 export class PeerCalls {

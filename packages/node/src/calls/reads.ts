@@ -201,11 +201,12 @@ export class Reads {
     }
   }
 
-  /** Answers the reads whose barrier the state machine has reached. */
-  answer(): void {
+  /** Answers the reads whose barrier the state machine has reached, unless `gate` delays them. */
+  answer(gate: { allowsReads(): boolean }): void {
     if (this.#barriers.size === 0) return;
     for (const [context, { isReady, reads, askedMs }] of this.#barriers) {
       if (!isReady) continue;
+      if (!gate.allowsReads()) return;
       this.#barriers.delete(context);
       this.completedBarriers++;
       if (askedMs > this.freshMs) this.freshMs = askedMs;

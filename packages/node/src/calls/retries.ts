@@ -5,6 +5,7 @@ import {
   AbortedError,
   NotAdmittedError,
   OverloadedError,
+  StateDisputedError,
   StateDivergedError,
   TimedOutError,
 } from '../contracts/errors.js';
@@ -103,8 +104,9 @@ export class Retries {
 
 /** Returns whether to give up on a retryable error: its cause outlasts a request, or retrying would make it worse. */
 function isLasting(error: SynodError): boolean {
-  if (error instanceof StateDivergedError) return !error.awaitsComparison;
-  return isOverLimit(error) || error.code === 'STATE_DIVERGED';
+  if (error instanceof StateDivergedError || error instanceof StateDisputedError)
+    return !error.awaitsComparison;
+  return isOverLimit(error) || ['STATE_DIVERGED', 'STATE_DISPUTED'].includes(error.code);
 }
 
 /** Returns whether a request was refused because it exceeds a limit of size, load or disk space. A retry does not help. */

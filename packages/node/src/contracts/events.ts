@@ -75,10 +75,15 @@ export type RuntimeEvent =
     }
   /**
    * Replicas have different states at the same index. This needs the attention of an operator. `differing` lists the
-   * replicas that differ from the majority, or from the leader if there is no majority. A replica that finds itself in
+   * replicas that differ from the majority. With `isDisputed` there is none, and it lists all that were compared. A replica that finds itself in
    * this list refuses further reads and proposals, and has recorded this durably before it emits the event.
    */
-  | { readonly type: 'stateDiverged'; readonly index: LogIndex; readonly differing: readonly NodeId[] }
+  | {
+      readonly type: 'stateDiverged';
+      readonly index: LogIndex;
+      readonly differing: readonly NodeId[];
+      readonly isDisputed?: boolean;
+    }
   /** The state of this replica no longer counts as diverged, so it answers again. */
   | { readonly type: 'stateRepaired' }
   /** The disk of this node is full. Proposals are refused here until there is space again. */

@@ -1,14 +1,23 @@
 /**
- * Replaces the state of a follower with a snapshot from the leader, on an operator's request.
+ * An operator's repairs of different states: replacing a follower's state with a snapshot from the leader, and choosing
+ * a state when no majority agrees.
  *
- * Without a majority that agrees, a correct follower counts as diverged if the leader's state is the wrong one. A voter
- * that has not been compared could still decide this, but only as long as the follower has its state. So the request
- * needs a new comparison in which a majority confirms the leader's state, or in which all voters take part. The engine
+ * A voter that has not been compared could still confirm the follower's state, but only as long as the follower has it.
+ * So a replacement needs a new comparison in which a majority confirms the leader's state, or all voters take part. The engine
  * drops the request at an election, so a leader that was not compared cannot answer it.
  */
 
-import { type EngineKind, type LogIndex, type NodeId, SynodError, votersOf } from '@synod/core';
-import { majorityDigest, type StateCheck } from '../applying/state-check.js';
+import {
+  type EngineKind,
+  InvalidArgumentError,
+  type LogIndex,
+  type NodeId,
+  SynodError,
+  votersOf,
+} from '@synod/core';
+import type { Divergence } from '../applying/divergence.js';
+import type { StateCheck } from '../applying/state-check.js';
+import { majorityDigest, verdictOf } from '../applying/verdict.js';
 import type { Retries } from '../calls/retries.js';
 import { NotReadyError } from '../contracts/errors.js';
 import type { Platform } from '../contracts/platform.js';
@@ -23,6 +32,7 @@ interface Dependencies {
   readonly applied: AppliedState;
   readonly calls: LocalCalls;
   readonly stateCheck: StateCheck;
+  readonly divergence: Divergence;
 }
 
 interface Requester {
@@ -78,6 +88,43 @@ export async function resync(
   throw calls.refusal();
 }
 
+/**
+ * Has the states compared, and then declares the state of this node correct. Implements `ClusterNode.keepState`.
+ *
+ * @throws NotReadyError when there is no comparison within the time limit.
+ * @throws InvalidArgumentError on a learner, or when a majority has another state.
+ */
+export async function keepState(
+  { lifecycle, driver, applied, calls, stateCheck, divergence }: Dependencies,
+  { id, platform: { clock } }: Requester,
+  retries: Retries,
+): Promise<void> {
+  const endMs = clock.now() + waitMsMax;
+  for (; lifecycle.isRunning; await retries.pause(pauseMs)) {
+    if (applied.divergence === undefined) return;
+    const voters = votersOf(driver.members.membership);
+    if (!voters.includes(id))
+      throw new InvalidArgumentError(`${id} is not a voter: choose one of ${voters.join(', ')}`);
+    if (!stateCheck.canCompare && applied.index >= applied.divergence.index) return divergence.end();
+    const { comparison } = stateCheck;
+    if (comparison?.isEvaluated && comparison.index >= applied.divergence.index) {
+      const ofMajority = majorityDigest(comparison.digests, voters);
+      if (ofMajority !== undefined && ofMajority !== comparison.digests.get(id))
+        throw new InvalidArgumentError(
+          `the state of ${id} cannot be kept, because a majority of the voters agrees on another one: repair ${id} instead`,
+        );
+      stateCheck.choose();
+      if (applied.divergence === undefined) return;
+    }
+    if (clock.now() >= endMs)
+      throw new NotReadyError(
+        `the state was not kept, because ${driver.leader === undefined ? noLeader : notCompared}`,
+      );
+    stateCheck.requestComparison();
+  }
+  throw calls.refusal();
+}
+
 /** Returns why the leader's state must not replace that of this node, and what to do; `undefined` if it may. */
 function findObstacle(
   { driver, stateCheck: { comparison } }: Dependencies,
@@ -94,6 +141,8 @@ function findObstacle(
   if (ofMajority === undefined && missing.length > 0)
     return missing.includes(id) ? notCompared : describeMissing(missing, connected, leader);
   if (index < indexMin || !digests.has(leader)) return notCompared;
+  if (verdictOf(comparison, voters).type === 'disputed')
+    return 'no majority agrees on a state: choose one with "synod resync --keep" (node.keepState()) first';
   if (ofMajority !== undefined && ofMajority !== digests.get(leader))
     return `the state of the leader ${leader} differs from that of the majority: try again when another node is leader`;
   return undefined;

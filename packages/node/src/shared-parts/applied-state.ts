@@ -1,6 +1,6 @@
 /** How far the state machine has got, and whether its state can be used. The parts in `applying/` write this, and others read it. */
 import type { LogIndex, Membership, SnapshotMeta, Term } from '@synod/core';
-import type { StateDivergedError } from '../contracts/errors.js';
+import type { StateDisputedError, StateDivergedError } from '../contracts/errors.js';
 
 /** What is known about the state machine of one node. */
 export class AppliedState {
@@ -20,7 +20,7 @@ export class AppliedState {
    */
   longCommand: Promise<void> | undefined;
   /** Set while this node's state is considered to differ from that of the other nodes. Calls fail with this error. */
-  divergence: StateDivergedError | undefined;
+  divergence: StateDivergedError | StateDisputedError | undefined;
 
   constructor(foundingMembership: Membership) {
     this.membership = foundingMembership;

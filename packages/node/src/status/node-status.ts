@@ -38,6 +38,8 @@ export interface NodeStatus {
   readonly applied: SnapshotMeta | undefined;
   /** Whether the state was found to differ from that of the other nodes. Calls are then refused until it is repaired. */
   readonly diverged: boolean;
+  /** Set in addition to `diverged` if no majority agrees, so that this node's state may be the correct one. */
+  readonly disputed?: true;
   /** Describes the damage to the node's log, if any. The node does not vote until a leader has repaired the log. */
   readonly damage: string | undefined;
   /** Why the latest snapshot failed, if it did. */
@@ -119,6 +121,7 @@ export function statusOf(parts: NodeParts, { storage, transport }: Platform): Lo
     appliedIndex: applied.index,
     applied: applied.isReadable ? { ...state, membership: copyMembership(state.membership) } : undefined,
     diverged: parts.applied.divergence !== undefined,
+    ...(parts.divergence.isDisputed && { disputed: true }),
     damage: parts.repair.reason,
     snapshotFailure: parts.taker.failure,
     pendingProposals: parts.proposals.pending,

@@ -11,6 +11,7 @@ export type ProblemCode =
   | 'LOG_DAMAGED'
   | 'MEMORY_LOW'
   | 'SNAPSHOT_FAILED'
+  | 'STATE_DISPUTED'
   | 'STATE_DIVERGED'
   | 'STORAGE_FULL'
   | 'STORE_NEAR_QUOTA'

@@ -165,7 +165,7 @@ export interface MembersDocument {
 export interface ResyncDocument {
   /** The node. */
   readonly node: NodeId;
-  /** The node has requested a snapshot from the leader. */
+  /** The node has requested a snapshot from the leader or, with `?keep`, has kept its state. */
   readonly requested: true;
 }
 

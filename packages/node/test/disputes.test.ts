@@ -1,0 +1,112 @@
+/** Voters that differ without a majority serve no state, and no other node can cause that. */
+import type { NodeId } from '@synod/core';
+import { describe, expect, it } from 'vitest';
+import { type Standing, verdictOf } from '../src/applying/verdict.js';
+import { AddressedNodes } from './addressed-nodes.js';
+import { add, Counter } from './counter.js';
+import { engineNames } from './engines.js';
+
+const three = ['a', 'b', 'c'];
+
+/** Returns a cluster whose nodes store a snapshot after each command, so that a restart repairs no state. */
+async function startCluster(engine: (typeof engineNames)[number], voters = three, snapshotEntries = 1) {
+  const nodes = new AddressedNodes(engine);
+  const counters = new Map<NodeId, Counter>();
+  const counter = (id: NodeId) => counters.get(id) ?? expect.unreachable();
+  const restart = (id: NodeId) => {
+    nodes.crash(id);
+    counters.set(id, new Counter());
+    const [way, listed] = voters.includes(id) ? (['new', voters] as const) : (['join', ['a']] as const);
+    nodes.launch(id, way, listed, { counter: counter(id), snapshotEntries });
+  };
+  const read = (id: NodeId) =>
+    nodes.ended(nodes.node(id).read(() => counter(id).total)).catch((error) => error.code);
+  /** Adds 1 on all nodes, and 50 more on one. Then waits for the next comparison. */
+  const spoil = async (id: NodeId) => {
+    counter(id).total += 50;
+    await nodes.eventually(() => nodes.node('a').submit(add(1)));
+    await nodes.pass(11_000);
+  };
+  for (const id of voters) restart(id);
+  await nodes.write('a');
+  await nodes.pass(200);
+  return { nodes, counter, restart, read, spoil };
+}
+
+describe.each(engineNames)('with %s', (engine) => {
+  it('two voters that differ refuse calls, also after a restart, until the third decides', async () => {
+    const { nodes, restart, read, spoil } = await startCluster(engine);
+    nodes.crash('c');
+    await spoil('a');
+    expect([await read('a'), await read('b')]).toEqual(['STATE_DISPUTED', 'STATE_DISPUTED']);
+    nodes.crash('b');
+    restart('a');
+    await nodes.pass(1000);
+    expect(await read('a')).toBe('STATE_DISPUTED');
+    for (const id of ['b', 'c']) restart(id);
+    await nodes.ready('b');
+    await nodes.pass(1000);
+    expect([await read('a'), await read('b')]).toEqual(['STATE_DIVERGED', 2]);
+    await expect(nodes.ended(nodes.node('a').keepState())).rejects.toThrow('a majority of the voters agrees');
+  });
+
+  it.each([
+    ['a', 'b'],
+    ['b', 'a'],
+  ])('the choice of %s outlasts restarts', async (kept, other) => {
+    const { nodes, restart, read, spoil } = await startCluster(engine);
+    nodes.crash('c');
+    await spoil(other);
+    await nodes.ended(nodes.node(kept).keepState());
+    await nodes.pass(100);
+    for (const id of [kept, other]) restart(id);
+    await nodes.pass(12_000);
+    expect([await read(kept), await read(other)]).toEqual([2, 'STATE_DIVERGED']);
+  });
+
+  it('an outvoted voter does not stop the last correct one', async () => {
+    const { nodes, read, spoil } = await startCluster(engine);
+    await spoil('b');
+    nodes.crash('c');
+    await nodes.pass(12_000);
+    expect([await read('a'), await read('b')]).toEqual([2, 'STATE_DIVERGED']);
+  });
+
+  it('a new node answers no read that contradicts the voters, and does not stop them', async () => {
+    const { nodes, counter, restart, read } = await startCluster(engine, ['a'], 1000);
+    counter('a').total = 77;
+    restart('d');
+    await nodes.until(() => nodes.isAdmitted('d'));
+    await nodes.pass(100);
+    expect([await read('d'), await read('a')]).toEqual(['STATE_DIVERGED', 77]);
+  });
+
+  it('an older copy of a voter with another state causes no dispute', async () => {
+    const { nodes, counter, restart, read } = await startCluster(engine);
+    const older = nodes.copyOfIdentity('b');
+    nodes.crash('c');
+    nodes.crash('b');
+    nodes.storages.set('b', await older);
+    restart('b');
+    counter('b').total = 77;
+    await nodes.pass(11_000);
+    expect(nodes.failures.get('b')).toBe('DATA_LOST');
+    expect(nodes.node('a').divergence).toBeUndefined();
+    restart('c');
+    await nodes.ready('a');
+    expect(await read('a')).toBe(1);
+  });
+});
+
+it.each<[string, Record<NodeId, string>, Record<NodeId, Standing>, string]>([
+  ['two voters', { a: 'x', b: 'y' }, {}, 'disputed'],
+  ['a learner or a removed node', { a: 'x', d: 'y' }, {}, 'unconfirmed'],
+  ['an outvoted voter', { a: 'x', b: 'y' }, { b: 'diverged' }, 'unconfirmed'],
+  ['a choice', { a: 'x', b: 'y' }, { b: 'chosen' }, 'chosen'],
+  ['two choices', { a: 'x', b: 'y' }, { a: 'chosen', b: 'chosen' }, 'disputed'],
+  ['a choice against a majority', { a: 'x', b: 'y', c: 'x' }, { b: 'chosen' }, 'majority'],
+  ['the choice of a removed node', { a: 'x', d: 'y' }, { d: 'chosen' }, 'unconfirmed'],
+])('the verdict on different states with %s', (_, digests, marked, type) => {
+  const standings = new Map(Object.keys(digests).map((id) => [id, marked[id] ?? 'unmarked']));
+  expect(verdictOf({ digests: new Map(Object.entries(digests)), standings }, three).type).toBe(type);
+});

@@ -1,0 +1,16 @@
+/** Reports nodes that refuse to go on because they doubt their state, or because a second cluster could arise. */
+import type { Report, Symptom } from './cluster-view.js';
+
+type Remedy = readonly [severity: Symptom['severity'], effect: string, next: string];
+
+/** Returns the remedies for such problems in the status of a node, by code. */
+export function doubtRemedies({ id, addresses }: Report): Readonly<Record<string, Remedy>> {
+  const keep = addresses.client === '' ? 'call keepState()' : 'run "synod resync --keep --endpoint URL"';
+  return {
+    STATE_DISPUTED: [
+      'critical',
+      `${id} refuses clients, because either state can be the wrong one.`,
+      `Start all voters. Fix the cause, and restart the nodes. If no majority agrees then, copy the data directories, and ${keep} for the voter whose state you want to keep.`,
+    ],
+  };
+}
