@@ -40,6 +40,8 @@ export const exitCodes: Readonly<Record<string, number>> = {
   STATE_MACHINE_FAILED: 20,
   IDENTITY_MISMATCH: 21,
   ETCD_DATA_CONFLICT: 21,
+  RECOVERY_REFUSED: 21,
+  EPOCH_ENDED: 21,
 };
 
 /**

@@ -48,6 +48,6 @@ export type { NodeLimits } from './settings/limits.js';
 export type { JwtSettings } from './settings/setting.js';
 export type { NodeSettings, SettingOptions, StoreSettings } from './settings/settings.js';
 export type { NodeState } from './shared-parts/lifecycle.js';
-export type { NodeCounters, NodeStatus } from './status/node-status.js';
+export type { ClusterRisk, NodeCounters, NodeStatus } from './status/node-status.js';
 export { Scheduler } from './tasks/scheduler.js';
 export { systemClock, systemDefer } from './tasks/system-clock.js';

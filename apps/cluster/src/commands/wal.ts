@@ -21,7 +21,8 @@ interface DumpFlags extends VerifyFlags {
 const clearMarkRisk = `If the mark is right, the node has forgotten votes and writes that it had acknowledged. Without the mark, the cluster
 can lose acknowledged writes, and hand out revisions and fencing tokens again. Clear it only if the directory is the
 node's newest, and the newer data that a peer has seen came from a copy that you do not want. That peer stays refused,
-and must be replaced. While a majority runs, replace the marked node instead.`;
+and must be replaced. While a majority runs, replace the marked node instead.
+After RECOVERY_REFUSED or EPOCH_ENDED, first stop all nodes of the other cluster. Its writes since the recovery are lost.`;
 
 /** Adds the command. */
 export function addWalCommand(program: Command): void {
@@ -78,7 +79,7 @@ Example:
 function addClearMark(wal: Command): void {
   wal
     .command('clear-mark <dir>')
-    .description('let a node start again that has stopped with DATA_LOST or INCARNATION_LOST')
+    .description('let a node start again that a mark in its directory has stopped')
     .option('--accept-data-loss', 'remove the mark; without this, only print it')
     .addHelpText('after', `\n${clearMarkRisk}\n\nExample:\n  $ synod wal clear-mark ./synod-data/n1`)
     .action(async (directory: string, { acceptDataLoss }: ClearMarkOptions) => {

@@ -16,7 +16,8 @@ export interface ClearMarkOptions {
 }
 
 /**
- * Removes the mark with which a node refuses to start after `DATA_LOST` or `INCARNATION_LOST`. The node must be stopped.
+ * Removes the mark with which a node refuses to start after `DATA_LOST`, `INCARNATION_LOST`, `RECOVERY_REFUSED` or
+ * `EPOCH_ENDED`. The node must be stopped. After the last two, first stop the other cluster, whose writes are given up.
  *
  * @remarks If the mark was right, the node has forgotten votes and writes that it had acknowledged. The cluster can then
  * lose acknowledged writes, and hand out revisions and fencing tokens again. Replacing the node has no such risk.

@@ -9,6 +9,14 @@ import type { WantedVotersStatus } from '../identity/wanted-voters.js';
 import type { NodeParts } from '../loop/node-parts.js';
 import type { NodeState } from '../shared-parts/lifecycle.js';
 
+/** Something that a node refuses, because it could lead to a second cluster. */
+export interface ClusterRisk {
+  /** The kind of the risk. */
+  readonly code: 'RECOVERY_REFUSED' | 'EPOCH_ENDED';
+  /** What the node has found, and what to do. */
+  readonly message: string;
+}
+
 /** The state of a node at one moment. */
 export interface NodeStatus {
   /** Lifecycle state. */
@@ -62,6 +70,8 @@ export interface NodeStatus {
   readonly admission: AdmissionStatus;
   /** Peers that differ from this node in their founding members or in a setting that all nodes must share. */
   readonly mismatches: readonly PeerMismatch[];
+  /** What the node refuses in order to prevent a second cluster. Absent if there is nothing. */
+  readonly risk?: ClusterRisk;
   /** Peers with an open connection. */
   readonly connected: readonly NodeId[];
 }
@@ -109,6 +119,7 @@ export function statusOf(parts: NodeParts, { storage, transport }: Platform): Lo
   const { applied, incarnations } = parts;
   const engine = parts.driver.status();
   const { state } = applied;
+  const risk = riskOf(parts);
   return {
     state: parts.lifecycle.state,
     stall: parts.lifecycle.isRunning ? parts.progress.describe() : undefined,
@@ -133,6 +144,7 @@ export function statusOf(parts: NodeParts, { storage, transport }: Platform): Lo
     epoch: incarnations.identity.epoch,
     admission: incarnations.admission.status(),
     mismatches: parts.identities.mismatches,
+    ...(risk && { risk }),
     connected: transport.connected(),
   };
 }
@@ -152,6 +164,11 @@ export function countersOf(
     snapshotsSent: parts.sender.sent,
     snapshotsReceived: parts.receiver.received,
   };
+}
+
+function riskOf({ incarnations }: NodeParts): ClusterRisk | undefined {
+  const { code, message = '' } = incarnations.loss ?? {};
+  return code === 'RECOVERY_REFUSED' || code === 'EPOCH_ENDED' ? { code, message } : undefined;
 }
 
 function explain(parts: NodeParts, storage: NodeStorage, ofEngine: string): string {

@@ -12,5 +12,15 @@ export function doubtRemedies({ id, addresses }: Report): Readonly<Record<string
       `${id} refuses clients, because either state can be the wrong one.`,
       `Start all voters. Fix the cause, and restart the nodes. If no majority agrees then, copy the data directories, and ${keep} for the voter whose state you want to keep.`,
     ],
+    RECOVERY_REFUSED: [
+      'critical',
+      `${id} has stopped. Its former cluster goes on.`,
+      `Put back the directory of ${id} from before the recovery, or replace ${id}.`,
+    ],
+    EPOCH_ENDED: [
+      'critical',
+      `${id} has stopped. The recovered node goes on.`,
+      `Let a node with a new id and an empty directory join the recovered node, in place of ${id}.`,
+    ],
   };
 }

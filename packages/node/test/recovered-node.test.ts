@@ -1,0 +1,104 @@
+/** A recovered node and the majority that it has replaced do not both serve. */
+import type { NodeId } from '@synod/core';
+import { createMembership } from '@synod/core';
+import { describe, expect, it } from 'vitest';
+import { formerEpochsMark } from '../src/identity/epoch.js';
+import { AddressedNodes, addressOf } from './addressed-nodes.js';
+import { Counter } from './counter.js';
+import { engineNames } from './engines.js';
+
+const three = ['a', 'b', 'c'];
+
+/** Stops a node, and stores what `recoverQuorum` stores. `backup.slow.test.ts` tests that function. */
+async function recover(nodes: AddressedNodes, id: NodeId): Promise<void> {
+  const { epoch } = nodes.node(id);
+  const storage = await nodes.copyOfIdentity(id);
+  nodes.wipe(id);
+  await storage.incarnations.mark?.(formerEpochsMark, JSON.stringify([epoch]));
+  await storage.incarnations.admit({ id, founders: three, epoch: '1-0123456789abcdef' });
+  const position = { index: 100, term: 1 };
+  const writer = await storage.beginSnapshot({ ...position, membership: createMembership([id]) });
+  for (const piece of new Counter().snapshot()) await writer.write(piece);
+  await writer.commit();
+  await storage.save({ receipt: { sequence: 1 }, discardThrough: position, entries: [] });
+  nodes.storages.set(id, storage);
+}
+
+describe.each(engineNames)('with %s', (engine) => {
+  async function found(): Promise<AddressedNodes> {
+    const nodes = new AddressedNodes(engine);
+    await nodes.found(three);
+    await nodes.pass(200);
+    return nodes;
+  }
+
+  async function expectServing(nodes: AddressedNodes, ids: readonly NodeId[]): Promise<void> {
+    await nodes.pass(4000);
+    expect(ids.filter((id) => nodes.failures.has(id))).toEqual([]);
+    for (const id of ids) await nodes.write(id);
+  }
+
+  it('a recovered node does not start beside its majority, also after a restart out of reach', async () => {
+    const nodes = await found();
+    await recover(nodes, 'a');
+    nodes.launch('a', 'none', []);
+    await expectServing(nodes, ['b', 'c']);
+    expect(nodes.failures.get('a')).toBe('RECOVERY_REFUSED');
+    nodes.reaches = (_, to) => to !== 'a';
+    nodes.launch('a', 'none', []);
+    await nodes.pass(100);
+    expect(nodes.failures.get('a')).toBe('RECOVERY_REFUSED');
+  });
+
+  it('old nodes that return stop for good, and do not stop the recovered node at its restart', async () => {
+    const nodes = await found();
+    await recover(nodes, 'a');
+    for (const id of ['b', 'c']) nodes.crash(id);
+    nodes.launch('a', 'none', []);
+    await nodes.write('a');
+    nodes.crash('a');
+    for (const id of ['b', 'c']) nodes.launch(id, 'new', three);
+    await nodes.ready('b');
+    nodes.launch('a', 'none', []);
+    await expectServing(nodes, ['a']);
+    nodes.crash('a');
+    nodes.launch('b', 'new', three);
+    await nodes.pass(100);
+    expect(Object.fromEntries(nodes.failures)).toEqual({ b: 'EPOCH_ENDED', c: 'EPOCH_ENDED' });
+  });
+
+  it('an old node without a leader does not prevent the recovery', async () => {
+    const nodes = await found();
+    await recover(nodes, 'a');
+    nodes.crash('c');
+    await nodes.pass(2000);
+    nodes.launch('a', 'none', []);
+    await expectServing(nodes, ['a']);
+  });
+
+  it('a recovered copy that has served elsewhere stops nobody, even at the address of the original', async () => {
+    const nodes = await found();
+    await recover(nodes, 'a');
+    nodes.reaches = (_, to) => to !== 'a';
+    nodes.launch('a', 'none', [], { addresses: { a: { peer: addressOf('drill') } } });
+    await expectServing(nodes, three);
+    nodes.crash('a');
+    nodes.reaches = () => true;
+    nodes.launch('a', 'none', [], { addresses: { a: { peer: addressOf('a') } } });
+    await expectServing(nodes, ['b', 'c']);
+    expect(nodes.failures.get('a')).toBe('RECOVERY_REFUSED');
+  });
+
+  it('a removed node that is recovered stops nobody, although the peers of the others list it', async () => {
+    const nodes = await found();
+    await nodes.ended(nodes.node('b').members.remove('a'));
+    await recover(nodes, 'a');
+    nodes.reaches = (_, to) => to !== 'a';
+    nodes.launch('a', 'none', []);
+    await nodes.write('a');
+    nodes.reaches = () => true;
+    for (const id of ['b', 'c']) nodes.crash(id);
+    for (const id of ['b', 'c']) nodes.launch(id, 'peers', three);
+    await expectServing(nodes, ['b', 'c']);
+  });
+});
