@@ -110,28 +110,6 @@ describe.each(engineNames)('with %s', (engine) => {
     expect(answer.waitsFor).toBeUndefined();
   });
 
-  it('a leader does not assign the id of one of five founders to a disk that has not taken part', async () => {
-    const nodes = new AddressedNodes(engine);
-    const founders = ['a', 'b', 'c', 'd', 'e'];
-    const connectEOnlyTo = (peers: readonly string[]) => {
-      nodes.reaches = (...ends) => !ends.includes('e') || ends.some((id) => peers.includes(id));
-    };
-    connectEOnlyTo(['b', 'c', 'd']);
-    await nodes.found(founders);
-    await nodes.until(() => nodes.isAdmitted('e'));
-    await nodes.ended(nodes.node('b').members.transferLeadership('a'));
-    nodes.wipe('e');
-    connectEOnlyTo(['a']);
-    // A storage may count writes before the admission. The leader must not take them for a sign of it.
-    nodes.launch('e', 'new', founders, {
-      breakStorage: (storage) => Object.defineProperty(storage, 'writeCount', { value: 1 }),
-    });
-    await nodes.until(() => nodes.node('a').status().connected.includes('e'));
-    await nodes.join('f', 'a', 'learner');
-    await nodes.pass(1000);
-    expect(nodes.isAdmitted('e')).toBe(false);
-  });
-
   it('a node is admitted although the introduction with its assignment is lost', async () => {
     const { nodes, links } = await founded(engine);
     nodes.reaches = (from, to) => from === 'd' || to !== 'd';
@@ -255,6 +233,22 @@ describe.each(engineNames)('a founder without an assignment, with %s,', (engine)
     await replace();
     nodes.crash('b');
     expect(await nodes.write('c')).toBe(2);
+  });
+
+  it('is not assigned to a disk that has not taken part, by a leader that has met no other', async () => {
+    const { nodes, members } = await foundWithout(['e']);
+    await nodes.ended(members.promote('x'));
+    await nodes.ended(members.transferLeadership('x'));
+    nodes.wipe('e');
+    nodes.reaches = (...ends) => !ends.includes('e') || ends.includes('x');
+    // A storage may count writes before the admission. The leader must not take them for a sign of it.
+    nodes.launch('e', 'new', founders, {
+      breakStorage: (storage) => Object.defineProperty(storage, 'writeCount', { value: 1 }),
+    });
+    await nodes.until(() => nodes.node('x').status().connected.includes('e'));
+    await nodes.join('y', 'x', 'learner');
+    await nodes.pass(1000);
+    expect(nodes.isAdmitted('e')).toBe(false);
   });
 
   it('is not assigned to a disk that has taken part only under another id', async () => {

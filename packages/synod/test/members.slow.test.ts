@@ -125,7 +125,10 @@ describe.each<EngineKind>(['raft', 'paxos'])('a node on the network with %s', (e
     try {
       await nodes[0]?.commands.add(1);
       nodes.push(await openNode('n2', second, first));
-      await nodes[0]?.members.promote('n2');
+      await expect(nodes[0]?.members.promote('n2')).rejects.toThrow('restart n1 with join');
+      await nodes[0]?.close();
+      nodes[0] = await openNode('n1', first, second);
+      await nodes[0].members.promote('n2');
       // n0 connects to the others, because its id is smaller. It learns their addresses from n2.
       nodes.push(await openNode('n0', third, second));
       const members = await nodes[2]?.members.promote('n0');

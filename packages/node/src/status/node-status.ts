@@ -4,6 +4,7 @@ import type { EngineStatus, Epoch, LogIndex, NodeId, NodeStorage, SnapshotMeta }
 import { copyMembership } from '@synod/core/toolkit';
 import type { Platform } from '../contracts/platform.js';
 import type { AdmissionStatus } from '../identity/admission.js';
+import { founderProblem, nextVoterCount } from '../identity/founder-options.js';
 import type { PeerMismatch } from '../identity/peer-identities.js';
 import type { WantedVotersStatus } from '../identity/wanted-voters.js';
 import type { NodeParts } from '../loop/node-parts.js';
@@ -12,7 +13,7 @@ import type { NodeState } from '../shared-parts/lifecycle.js';
 /** Something that a node refuses, because it could lead to a second cluster. */
 export interface ClusterRisk {
   /** The kind of the risk. */
-  readonly code: 'RECOVERY_REFUSED' | 'EPOCH_ENDED';
+  readonly code: 'RECOVERY_REFUSED' | 'EPOCH_ENDED' | 'SEED_MISMATCH' | 'PEERS_INCOMPLETE';
   /** What the node has found, and what to do. */
   readonly message: string;
 }
@@ -166,9 +167,25 @@ export function countersOf(
   };
 }
 
-function riskOf({ incarnations }: NodeParts): ClusterRisk | undefined {
+function riskOf({
+  incarnations,
+  identities,
+  driver,
+  wanted,
+  foundingSize,
+}: NodeParts): ClusterRisk | undefined {
   const { code, message = '' } = incarnations.loss ?? {};
-  return code === 'RECOVERY_REFUSED' || code === 'EPOCH_ENDED' ? { code, message } : undefined;
+  if (code === 'RECOVERY_REFUSED' || code === 'EPOCH_ENDED') return { code, message };
+  const { seedProblem } = identities;
+  if (seedProblem !== undefined) return { code: 'SEED_MISMATCH', message: seedProblem };
+  // During a deploy of another list, the voters are about to become those of the list.
+  if (!incarnations.admission.isFounder || wanted.isWaiting) return undefined;
+  const problem = founderProblem(
+    incarnations.identity.id,
+    foundingSize,
+    nextVoterCount(driver.members.membership),
+  );
+  return problem === undefined ? undefined : { code: 'PEERS_INCOMPLETE', message: problem };
 }
 
 function explain(parts: NodeParts, storage: NodeStorage, ofEngine: string): string {

@@ -57,34 +57,6 @@ export class LostDisks {
     }
     this.#runAllBut([]);
     await cluster.world.pause(settleMs);
-    await this.#replaceLeaderWithWrongRecord();
-  }
-
-  /**
-   * With five or more founders, a leader may have recorded a disk that a founder lost before its admission. It then
-   * refuses that founder, so a node with the right record must lead (`docs/guide/epochs.md`).
-   */
-  async #replaceLeaderWithWrongRecord(): Promise<void> {
-    const { nodes } = this.#cluster;
-    const { founders, admitted, voters } = this.#checks;
-    const leader = this.#cluster.node(this.#cluster.leader()?.node.id);
-    if (founders.length < 5 || leader?.running === undefined) return;
-    const { assignments = [] } = leader.running.status().engine.membership;
-    const unassigned = founders.filter(
-      (id) => voters.includes(id) && assignments.every((each) => each.id !== id),
-    );
-    const hasWrongRecord = ({ running }: RuntimeNode) =>
-      unassigned.some((id) => {
-        const known = running?.members.incarnationOf(id);
-        return known !== undefined && admitted.has(id) && known !== admitted.get(id);
-      });
-    if (!hasWrongRecord(leader)) return;
-    const successor = nodes.find(
-      (node) => voters.includes(node.id) && node.running?.leader === leader.id && !hasWrongRecord(node),
-    );
-    if (successor === undefined) return;
-    this.#cluster.world.reach('lost disks: leader with a wrong record');
-    await leader.call(({ node }) => node.members.transferLeadership(successor.id)).catch(codeOf);
   }
 
   /** Starts the founders with a fixed list, as `synod etcd` does. Some of them meet late or never. */

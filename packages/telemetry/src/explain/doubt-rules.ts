@@ -12,6 +12,16 @@ export function doubtRemedies({ id, addresses }: Report): Readonly<Record<string
       `${id} refuses clients, because either state can be the wrong one.`,
       `Start all voters. Fix the cause, and restart the nodes. If no majority agrees then, copy the data directories, and ${keep} for the voter whose state you want to keep.`,
     ],
+    SEED_MISMATCH: [
+      'critical',
+      'The cluster does not start.',
+      'Stop all members, and restore each from the same snapshot into an empty directory.',
+    ],
+    PEERS_INCOMPLETE: [
+      'warning',
+      'No voter can be added.',
+      `Restart ${id} with join (--join) set to the address of another member, or with all voters in peers (--peers).`,
+    ],
     RECOVERY_REFUSED: [
       'critical',
       `${id} has stopped. Its former cluster goes on.`,

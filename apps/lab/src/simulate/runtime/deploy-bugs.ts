@@ -34,6 +34,6 @@ export const deployBugs: readonly PlantedBug[] = [
   inNode('records-admit', 'admits any node that a majority of the founders has recorded', {
     file: 'node/identity/admission.ts',
     from: '(this.isFounder && this.acceptances >= this.acceptancesNeeded)',
-    to: 'this.acceptances >= (this.isFounder ? this.acceptancesNeeded : majority(this.#others.size))',
+    to: 'this.acceptances >= (this.isFounder ? this.acceptancesNeeded : Math.floor(this.#others.size / 2) + 1)',
   }),
 ];

@@ -41,7 +41,7 @@ it.each(['raft', 'paxos'] as const)(
 
 it.each([
   ['a node becomes the only voter before its join is confirmed', 'paxos', 583004256, 1, 1539219128],
-  ['the leader has a wrong record of one of five founders', 'raft', 583003399, 5, 707403256],
+  ['one of five founders loses its disk during the first start', 'raft', 583003399, 5, 707403256],
   ['a wiped node is refused while it saves its admission', 'raft', 611001228, 3, 2470351382],
 ] as const)(
   'no rule is violated if %s',
