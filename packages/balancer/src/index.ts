@@ -49,6 +49,7 @@ export type { PhiEvent, PhiPeerStatus } from './phi/watched-peer.js';
 export { type NoEndpoint, type Outcome, Pick, type PickContext } from './pick.js';
 export { Hedging, type HedgingOptions, RetryBudget, type RetryBudgetOptions } from './retries.js';
 export type { EndpointView } from './slot-table.js';
+export type { StickyOptions } from './sticky-keys.js';
 export { AdaptiveRoundRobin } from './strategies/adaptive-round-robin.js';
 export type { HashOptions, HashTable } from './strategies/hashing.js';
 export type { FailurePenaltyOptions } from './strategies/least-request.js';

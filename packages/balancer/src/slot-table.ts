@@ -112,14 +112,21 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
    *
    * @param endpoints - The whole new set.
    * @param check - Validates the weights; throws to refuse the set.
+   * @param isDrained - Returns whether an endpoint gets the weight 0 instead of its own.
    * @throws InvalidArgumentError when the set is not valid. In that case, the table is unchanged.
    */
-  replace(endpoints: readonly E[], check: (weights: readonly number[]) => void): void {
+  replace(
+    endpoints: readonly E[],
+    check: (weights: readonly number[]) => void,
+    isDrained?: (endpoint: E) => boolean,
+  ): void {
     const wanted = checkEndpoints(endpoints);
     check(endpoints.map(({ weight }) => weight ?? 1));
     const before = new Set(this.slots);
     const kept = this.slots.filter((slot) => wanted.has(this.idOf(slot)));
-    this.added = endpoints.map((endpoint) => this.#put(endpoint)).filter((slot) => !before.delete(slot));
+    this.added = endpoints
+      .map((endpoint) => this.#put(endpoint, isDrained?.(endpoint) ? 0 : (endpoint.weight ?? 1)))
+      .filter((slot) => !before.delete(slot));
     // Old slots are released only after the new endpoints have been given slots, so that no new endpoint reuses the
     // slot of one that has just left.
     for (const slot of before) {
@@ -180,11 +187,11 @@ export class SlotTable<E extends Endpoint = Endpoint> implements HealthVerdicts 
   }
 
   /** Adds an endpoint to the set or updates it, and returns its slot. */
-  #put(endpoint: E): Slot {
+  #put(endpoint: E, given: number): Slot {
     const slot = this.#slotById.get(endpoint.id) ?? this.#free.pop() ?? this.rows.length;
     const known = this.rows[slot];
     // Adding 0 turns -0 into 0.
-    const weight = (endpoint.weight ?? 1) + 0;
+    const weight = given + 0;
     const share = known?.isListed ? known.share : 1;
     const inFlight = known?.inFlight ?? 0;
     const statistics = known?.isListed ? known.statistics : new RequestStatistics();

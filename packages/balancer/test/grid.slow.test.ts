@@ -156,7 +156,7 @@ function simulate(situation: Situation, [type, inFlight]: Load): Record<Figure, 
     if (sent === requests) return;
     const request = sent++;
     const line = { method: 'GET', path: '/' };
-    const choice = pickServer(balancing, line, []);
+    const choice = pickServer(balancing, undefined, []);
     if (choice instanceof NoServerError) throw choice;
     const exchange = new Exchange(line, choice, balancing, {});
     const at = Number(choice.pick.endpoint.id);

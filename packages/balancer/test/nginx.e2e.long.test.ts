@@ -1,4 +1,4 @@
-/** Compares the failed requests in a rolling restart with those behind nginx. Runs with `npm test -- --all --long`. */
+/** Compares a rolling restart, and what the proxy passes on, with nginx. Runs with `npm test -- --all --long`. */
 import { writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
@@ -10,9 +10,11 @@ import {
   temporaryDirectory,
 } from '@synod/testing/internal/processes';
 import { Agent, interceptors, fetch as undiciFetch } from 'undici';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';
 import { balance } from '../src/fetch/undici.js';
+import { listen, listenerOf } from './fronts.js';
+import { answerCase, observeCase, proxyCases } from './proxy-cases.js';
 import { startServers } from './servers.js';
 
 type Get = () => Promise<{ text(): Promise<string> }>;
@@ -36,9 +38,9 @@ it.for([2, 3, 10])(
     const clients: Readonly<Record<string, Get>> = {
       balancedFetch: () => balanced('/'),
       interceptor: () => undiciFetch('http://service/', { dispatcher }),
-      nginx: await startNginx(urls, ''),
+      nginx: getFrom(await startNginx(urls, '')),
       // With its defaults, nginx refuses requests while all servers have failed within the last ten seconds.
-      'nginx, max_fails=0': await startNginx(urls, 'max_fails=0'),
+      'nginx, max_fails=0': getFrom(await startNginx(urls, 'max_fails=0')),
     };
 
     const stop = new AbortController();
@@ -66,7 +68,38 @@ it.for([2, 3, 10])(
   },
 );
 
-async function startNginx(urls: readonly string[], serverOptions: string): Promise<Get> {
+it.for(['proxyNode', 'proxy'] as const)(
+  '%s passes on the same as nginx, except where it is meant to differ',
+  async (form, test) => {
+    requireProgram(test, 'nginx', 'nginx-light');
+    const closing = new AbortController();
+    onTestFinished(() => closing.abort());
+    const server = await listen(answerCase, closing.signal);
+    const ours = await listen(listenerOf(form, balancedFetch([server], { health: false })), closing.signal);
+    const theirs = await startNginx(
+      [server],
+      'max_fails=0',
+      `proxy_http_version 1.1; proxy_buffering off; client_max_body_size 0; proxy_set_header Connection "";
+     proxy_set_header X-Forwarded-Host $http_host; proxy_set_header X-Forwarded-Proto $scheme;
+     proxy_set_header X-Forwarded-For ${form === 'proxy' ? '""' : '$remote_addr'};`,
+    );
+    for (const [name, { differs }] of Object.entries(proxyCases)) {
+      const [got, expected] = [await observeCase(ours, name), await observeCase(theirs, name)];
+      if (differs) expect.soft(got, `${name}: ${differs}`).not.toEqual(expected);
+      else expect.soft(got, name).toEqual(expected);
+    }
+  },
+);
+
+function getFrom(url: string): Get {
+  return () => fetch(url);
+}
+
+async function startNginx(
+  urls: readonly string[],
+  serverOptions: string,
+  proxyOptions = '',
+): Promise<string> {
   const directory = await temporaryDirectory('nginx');
   const address = await reserveAddress();
   const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
@@ -79,14 +112,14 @@ async function startNginx(urls: readonly string[], serverOptions: string): Promi
       upstream servers { ${urls.map((url) => `server ${new URL(url).host} ${serverOptions};`).join(' ')} }
       server {
         listen ${address};
-        location / { proxy_pass http://servers; proxy_next_upstream error timeout http_502 http_503 http_504; }
+        location / { proxy_pass http://servers; proxy_next_upstream error timeout http_502 http_503 http_504; ${proxyOptions} }
       }
     }`;
   await writeFile(`${directory}/nginx.conf`, configuration);
   new Subprocess(['nginx', '-p', directory, '-c', 'nginx.conf', '-e', 'error.log']);
-  const get = () => fetch(`http://${address}/`);
-  await eventually(async () => expect(await (await get()).text()).toBe('ok'));
-  return get;
+  const url = `http://${address}`;
+  await eventually(async () => expect(await (await fetch(url)).text()).toBe('ok'));
+  return url;
 }
 
 /** Sends requests from several callers until the signal aborts. */

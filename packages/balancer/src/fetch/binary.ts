@@ -10,3 +10,15 @@ export function copyBinary(bytes: ArrayBuffer | ArrayBufferView): Uint8Array<Arr
   if (!ArrayBuffer.isView(bytes)) return new Uint8Array(bytes).slice();
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength).slice();
 }
+
+/** Returns the bytes of all chunks. A single chunk is not copied. */
+export function joinChunks(chunks: readonly Uint8Array[]): Uint8Array {
+  if (chunks.length === 1 && chunks[0] !== undefined) return chunks[0];
+  const joined = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
+  let at = 0;
+  for (const chunk of chunks) {
+    joined.set(chunk, at);
+    at += chunk.length;
+  }
+  return joined;
+}

@@ -1,0 +1,194 @@
+/**
+ * One attempt of the proxy, sent directly through undici's global dispatcher. `fetch` would decompress the body, add
+ * headers of its own, and cost several times as much.
+ */
+import { onAbort } from '@synod/core/toolkit';
+import type { Attempt, AttemptResult, AttemptSettings } from '../attempt.js';
+import { BodyBuffer, type BodySource } from '../body-buffer.js';
+import type { Choice } from '../choice.js';
+import { Exchange, type ExchangeEnd } from '../exchange.js';
+import { type Observer, observeHandler } from '../observed-handler.js';
+import { type Dispatcher, globalDispatcher, isDispatcher, takesCurrentHandlers } from '../observers.js';
+import { pathAt } from '../server.js';
+import { observeUpload } from '../stream-body.js';
+import { type AttemptTimers, startTimers } from '../time-limits.js';
+import type { Sender } from '../upstream.js';
+import { sendableText } from '../watched-body.js';
+import { type Answer, type HeaderRecord, isBodiless } from './answer.js';
+import type { ForwardedRequest } from './forwarded-request.js';
+import { CurrentReceiver, LegacyReceiver, type Receiver } from './receivers.js';
+
+/** Returns undici's global dispatcher; `undefined` if the runtime has none, or the user's own `fetch` has to be used. */
+export function usableDispatcher({ hasCustomFetch }: AttemptSettings): Dispatcher | undefined {
+  if (hasCustomFetch) return undefined;
+  // Node creates the dispatcher when a class of `fetch` is first used.
+  if (globalDispatcher() === undefined) new Headers();
+  const dispatcher = globalDispatcher();
+  return isDispatcher(dispatcher) ? dispatcher : undefined;
+}
+
+/** Returns the sender of a request's attempts. */
+export function dispatchSender(
+  request: ForwardedRequest,
+  settings: AttemptSettings,
+  dispatcher: Dispatcher,
+): Sender<Answer> {
+  return {
+    start: (choice) => new DispatchedAttempt(request, choice, settings, dispatcher),
+    body: () => (request.body !== null && Symbol.asyncIterator in request.body ? 'unread' : 'kept'),
+    discard: ({ body }) => body.cancel(),
+  };
+}
+
+class DispatchedAttempt implements Attempt<Answer>, Observer, Receiver, BodySource {
+  readonly result: Promise<AttemptResult<Answer>>;
+  abort: ((reason: Error) => void) | undefined;
+  resumeReading: (() => void) | undefined;
+  readonly #method: string;
+  readonly #exchange: Exchange;
+  readonly #body: BodyBuffer;
+  readonly #awaitsFirstByte: boolean;
+  readonly #timers: AttemptTimers | undefined;
+  readonly #stopListening: () => void;
+  /** Resolves `result`; `undefined` once that is done. */
+  #settle: ((result: AttemptResult<Answer>) => void) | undefined;
+  #answer: Answer | undefined;
+  #hasStarted = false;
+  #isOver = false;
+
+  constructor(request: ForwardedRequest, choice: Choice, settings: AttemptSettings, dispatcher: Dispatcher) {
+    const { method, path, headers, body, signal } = request;
+    const { endpoint } = choice.pick;
+    const { attemptTimeoutMs, firstByteTimeoutMs, idleTimeoutMs } = settings;
+    const options = {
+      origin: endpoint.origin,
+      path: pathAt(endpoint, path),
+      method,
+      headers,
+      body,
+      // The user's limits replace those of undici, which are five minutes.
+      headersTimeout: (attemptTimeoutMs ?? firstByteTimeoutMs) === undefined ? undefined : 0,
+      bodyTimeout: idleTimeoutMs === undefined ? undefined : 0,
+    };
+    const awaitsFirstByte = firstByteTimeoutMs !== undefined;
+    this.result = new Promise((resolve) => {
+      this.#settle = resolve;
+    });
+    this.#method = method;
+    this.#awaitsFirstByte = awaitsFirstByte;
+    this.#exchange = new Exchange(request, choice, settings, {
+      signal,
+      upload: observeUpload(options),
+      awaitsFirstByte,
+    });
+    this.#body = new BodyBuffer(this, idleTimeoutMs);
+    this.#timers = startTimers(settings, (error) => this.#giveUp('failure', error));
+    this.#stopListening = onAbort(signal, () => this.#body.cancel(signal.reason));
+    if (signal.aborted) this.cancel(signal.reason);
+    else this.#send(options, dispatcher);
+  }
+
+  cancel(reason?: unknown): void {
+    this.#giveUp('cancelled', reason);
+  }
+
+  stalled(error: DOMException): void {
+    this.#exchange.stalled(error);
+    this.#giveUp('failure', error);
+  }
+
+  resume(): void {
+    this.resumeReading?.();
+  }
+
+  starting(): void {
+    // The connection became ready too late. The request may have been retried on another server meanwhile.
+    if (this.#isOver) throw givenUp();
+    this.#hasStarted = true;
+    this.#exchange.starting();
+  }
+
+  statusReceived(status: number): void {
+    this.#hasStarted = true;
+    this.#exchange.statusReceived(status);
+  }
+
+  headReceived(status: number, statusText: string, headers: HeaderRecord): void {
+    if (status < 200) return;
+    this.#timers?.statusReceived();
+    this.#answer = { status, statusText: sendableText(statusText), headers, body: this.#body };
+    // Some versions of undici fail on the `Content-Length` of a 304.
+    if (isBodiless(this.#method, status)) this.ended('success');
+    else if (!this.#awaitsFirstByte || this.#exchange.hasFailingStatus) this.#begin();
+  }
+
+  chunkReceived(chunk: Uint8Array): boolean {
+    if (chunk.length > 0) this.#begin();
+    return this.#body.push(chunk);
+  }
+
+  ended(end: ExchangeEnd, error?: unknown): void {
+    if (end === 'success') this.#begin();
+    this.#exchange.ended(end, error);
+    if (end !== 'success') return;
+    this.#finish();
+    this.#body.end();
+  }
+
+  failed(error: unknown): void {
+    if (this.#isOver) return;
+    this.#finish();
+    this.#body.fail(error);
+    const { verdict, isCallersFault } = this.#exchange;
+    const wasNeverSent = !this.#hasStarted && !isCallersFault;
+    this.#settle?.({ type: 'error', error, isServerFault: verdict === 'failure', wasNeverSent });
+    this.#settle = undefined;
+  }
+
+  #send(options: object, dispatcher: Dispatcher): void {
+    const receiver = takesCurrentHandlers ? new CurrentReceiver(this) : new LegacyReceiver(this);
+    // See `FetchObserver` for why HTTP/1.1 is used, and why a mock keeps the host name.
+    const isMock = Reflect.get(dispatcher, 'isMockActive');
+    const dispatch = (each: object, handler: object) =>
+      dispatcher.dispatch(isMock ? each : Object.assign(each, { allowH2: false }), handler);
+    const send = () => {
+      if (this.#isOver) return;
+      try {
+        if (!isMock) this.#exchange.route(options, dispatcher);
+        dispatch(options, observeHandler(receiver, this));
+      } catch (error) {
+        this.#giveUp('localFailure', error);
+      }
+    };
+    const learning = isMock ? undefined : this.#exchange.learnAddresses(dispatcher, dispatch);
+    if (learning === undefined) send();
+    else void learning.then(send);
+  }
+
+  /** Hands the answer to the retry loop. */
+  #begin(): void {
+    if (this.#settle === undefined || this.#answer === undefined) return;
+    this.#timers?.stop();
+    this.#exchange.answered();
+    const { hasFailingStatus: failed, latencyMs = 0 } = this.#exchange;
+    this.#settle({ type: 'response', response: this.#answer, failed, latencyMs });
+    this.#settle = undefined;
+  }
+
+  #giveUp(end: ExchangeEnd, error: unknown): void {
+    if (this.#isOver) return;
+    this.#exchange.ended(end, error);
+    this.failed(error);
+    this.abort?.(givenUp());
+  }
+
+  #finish(): void {
+    this.#isOver = true;
+    this.#timers?.stop();
+    this.#stopListening();
+  }
+}
+
+function givenUp(): Error {
+  return new DOMException('the attempt was given up', 'AbortError');
+}
