@@ -6,6 +6,7 @@ export default library({
     main: 'src/main.ts',
     // These programs run as separate processes. They are next to each other in dist, so that the benchmarks find them.
     'transport-process': 'src/bench/transport-process.ts',
+    'proxy-process': 'src/bench/packages/proxy-process.ts',
     'library-process': 'src/etcd/library-process.ts',
     'simulate-worker': 'src/simulate/worker.ts',
   },

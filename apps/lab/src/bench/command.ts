@@ -21,6 +21,7 @@ import { core } from './packages/core.js';
 import { paxos, raft } from './packages/engines.js';
 import { compareEtcdClients, etcd3Peer } from './packages/etcd-client.js';
 import { integrity } from './packages/integrity.js';
+import { compareProxies, proxyPeers } from './packages/proxy.js';
 import { calls } from './packages/typed-calls.js';
 import { measureTransport } from './transport.js';
 
@@ -82,6 +83,10 @@ const parts: Readonly<Record<string, Part>> = {
   calls: withPeers('transport-ws', calls),
   integrity: withPeers('integrity', integrity),
   balancer: withPeers('balancer', balancer),
+  proxy: {
+    title: `@synod/balancer/proxy and ${proxyPeers.join(', ')}, installed temporarily: processor time of the proxy`,
+    measure: compareProxies,
+  },
   'etcd-client': {
     title: `@synod/etcd-client and ${etcd3Peer}, installed temporarily: processor time of the client`,
     measure: compareEtcdClients,
@@ -96,7 +101,7 @@ export const command = new Command('bench')
   .description(
     'Measures Synod on this machine. All results come from the same run, so that they are comparable.',
   )
-  .option('--seconds <n>', 'duration of each measurement, except in etcd and large-store', parseSeconds, 3)
+  .option('--seconds <n>', 'time per measurement, except in etcd, large-store and proxy', parseSeconds, 3)
   .option('--only <parts>', `comma-separated: ${names.join(', ')}`, someOf(names), defaultNames)
   .option('--data <dir>', 'directory for durable data, on the disk to measure', os.tmpdir())
   .option('--etcd <program>', 'the etcd to compare with (default: the one in the PATH, if any)')
