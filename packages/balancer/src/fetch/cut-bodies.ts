@@ -17,7 +17,8 @@ export interface Transfer {
   endedWithSocket: boolean;
 }
 
-const transfers = new WeakMap<object, Transfer>();
+/** The property of undici's request that has its transfer. A `WeakMap` would slow down garbage collection. */
+const transferKey = Symbol('transfer');
 /** The transfer whose request undici is about to write. */
 let starting: Transfer | undefined;
 /** Holds the channels, which could otherwise be garbage-collected with their subscriptions. */
@@ -51,11 +52,11 @@ function written(message: unknown): void {
   if (starting === undefined) return;
   const { request, socket } = Object(message);
   starting.socket = socket;
-  transfers.set(Object(request), starting);
+  Object(request)[transferKey] = starting;
   starting = undefined;
 }
 
 function ended(message: unknown): void {
-  const transfer = transfers.get(Object(message).request);
+  const transfer: Transfer | undefined = Object(message).request?.[transferKey];
   if (transfer?.socket) transfer.endedWithSocket = transfer.socket.readableEnded || transfer.socket.destroyed;
 }

@@ -7,7 +7,7 @@ import { sendableText, WatchedBody } from '../watched-body.js';
 import { type Answer, addHeader, type HeaderRecord, isBodiless, linesOf } from './answer.js';
 import type { ForwardedRequest } from './forwarded-request.js';
 
-/** The content codings that every `fetch` decodes. */
+/** The content codings that `fetch` decodes although it has not asked for them. That of Deno then decodes none. */
 const decodedCodings = /^((x-)?gzip|deflate|br)(\s*,\s*((x-)?gzip|deflate|br))*$/i;
 
 /** Sends a request with `fetch`, and retries it. */
@@ -59,7 +59,8 @@ function answerOf(response: Response, { method, signal }: ForwardedRequest): Ans
   const { status, statusText } = response;
   const headers: HeaderRecord = {};
   for (const [name, value] of response.headers) addHeader(headers, name, value);
-  if (!isBodiless(method, status) && decodedCodings.test(String(headers['content-encoding']))) {
+  const isDecoded = !('Deno' in globalThis) && decodedCodings.test(String(headers['content-encoding']));
+  if (isDecoded && !isBodiless(method, status)) {
     delete headers['content-encoding'];
     delete headers['content-length'];
     // A strong ETag stands for the encoded bytes.
