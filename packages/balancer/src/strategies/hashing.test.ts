@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Balancer } from '../balancer.js';
-import type { Slot } from '../endpoint.js';
+import type { Endpoint, Slot } from '../endpoint.js';
 import type { EndpointView } from '../slot-table.js';
 import { RingHash } from './ring-hash.js';
 
@@ -15,7 +15,7 @@ class CountingRing extends RingHash {
 
 it('builds its table again only when ids or weights change', () => {
   const strategy = new CountingRing();
-  const balancer = new Balancer({ strategy, endpoints: [{ id: 'a' }, { id: 'b' }] });
+  const balancer = new Balancer<Endpoint>({ strategy, endpoints: [{ id: 'a' }, { id: 'b' }] });
   const built = strategy.builds;
   balancer.update([{ id: 'b' }, { id: 'a' }]);
   balancer.update([{ id: 'a' }, { id: 'b' }, { id: 'backup', priority: 1 }]);
