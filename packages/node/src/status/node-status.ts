@@ -4,10 +4,19 @@ import type { EngineStatus, Epoch, LogIndex, NodeId, NodeStorage, SnapshotMeta }
 import { copyMembership } from '@synod/core/toolkit';
 import type { Platform } from '../contracts/platform.js';
 import type { AdmissionStatus } from '../identity/admission.js';
+import { founderProblem, nextVoterCount } from '../identity/founder-options.js';
 import type { PeerMismatch } from '../identity/peer-identities.js';
 import type { WantedVotersStatus } from '../identity/wanted-voters.js';
 import type { NodeParts } from '../loop/node-parts.js';
 import type { NodeState } from '../shared-parts/lifecycle.js';
+
+/** Something that a node refuses, because it could lead to a second cluster. */
+export interface ClusterRisk {
+  /** The kind of the risk. */
+  readonly code: 'RECOVERY_REFUSED' | 'EPOCH_ENDED' | 'SEED_MISMATCH' | 'PEERS_INCOMPLETE';
+  /** What the node has found, and what to do. */
+  readonly message: string;
+}
 
 /** The state of a node at one moment. */
 export interface NodeStatus {
@@ -38,6 +47,8 @@ export interface NodeStatus {
   readonly applied: SnapshotMeta | undefined;
   /** Whether the state was found to differ from that of the other nodes. Calls are then refused until it is repaired. */
   readonly diverged: boolean;
+  /** Set in addition to `diverged` if no majority agrees, so that this node's state may be the correct one. */
+  readonly disputed?: true;
   /** Describes the damage to the node's log, if any. The node does not vote until a leader has repaired the log. */
   readonly damage: string | undefined;
   /** Why the latest snapshot failed, if it did. */
@@ -60,6 +71,8 @@ export interface NodeStatus {
   readonly admission: AdmissionStatus;
   /** Peers that differ from this node in their founding members or in a setting that all nodes must share. */
   readonly mismatches: readonly PeerMismatch[];
+  /** What the node refuses in order to prevent a second cluster. Absent if there is nothing. */
+  readonly risk?: ClusterRisk;
   /** Peers with an open connection. */
   readonly connected: readonly NodeId[];
 }
@@ -107,6 +120,7 @@ export function statusOf(parts: NodeParts, { storage, transport }: Platform): Lo
   const { applied, incarnations } = parts;
   const engine = parts.driver.status();
   const { state } = applied;
+  const risk = riskOf(parts);
   return {
     state: parts.lifecycle.state,
     stall: parts.lifecycle.isRunning ? parts.progress.describe() : undefined,
@@ -119,6 +133,7 @@ export function statusOf(parts: NodeParts, { storage, transport }: Platform): Lo
     appliedIndex: applied.index,
     applied: applied.isReadable ? { ...state, membership: copyMembership(state.membership) } : undefined,
     diverged: parts.applied.divergence !== undefined,
+    ...(parts.divergence.isDisputed && { disputed: true }),
     damage: parts.repair.reason,
     snapshotFailure: parts.taker.failure,
     pendingProposals: parts.proposals.pending,
@@ -130,6 +145,7 @@ export function statusOf(parts: NodeParts, { storage, transport }: Platform): Lo
     epoch: incarnations.identity.epoch,
     admission: incarnations.admission.status(),
     mismatches: parts.identities.mismatches,
+    ...(risk && { risk }),
     connected: transport.connected(),
   };
 }
@@ -149,6 +165,27 @@ export function countersOf(
     snapshotsSent: parts.sender.sent,
     snapshotsReceived: parts.receiver.received,
   };
+}
+
+function riskOf({
+  incarnations,
+  identities,
+  driver,
+  wanted,
+  foundingSize,
+}: NodeParts): ClusterRisk | undefined {
+  const { code, message = '' } = incarnations.loss ?? {};
+  if (code === 'RECOVERY_REFUSED' || code === 'EPOCH_ENDED') return { code, message };
+  const { seedProblem } = identities;
+  if (seedProblem !== undefined) return { code: 'SEED_MISMATCH', message: seedProblem };
+  // During a deploy of another list, the voters are about to become those of the list.
+  if (!incarnations.admission.isFounder || wanted.isWaiting) return undefined;
+  const problem = founderProblem(
+    incarnations.identity.id,
+    foundingSize,
+    nextVoterCount(driver.members.membership),
+  );
+  return problem === undefined ? undefined : { code: 'PEERS_INCOMPLETE', message: problem };
 }
 
 function explain(parts: NodeParts, storage: NodeStorage, ofEngine: string): string {
