@@ -1,6 +1,6 @@
 import { Random } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { Backoff } from './backoff.js';
+import { Backoff, delayAfterRefusal } from './backoff.js';
 
 function drawsOf(seed: number): () => number {
   const random = new Random(seed);
@@ -34,9 +34,9 @@ describe('Backoff', () => {
   });
 
   it('waits for at least half of the cap after a refusal', () => {
-    const backoff = new Backoff(10, 200, drawsOf(1));
+    const jitter = drawsOf(1);
     for (let refusal = 0; refusal < 100; refusal++) {
-      const waitMs = backoff.afterRefusal();
+      const waitMs = delayAfterRefusal(200, jitter);
       expect(waitMs).toBeGreaterThanOrEqual(100);
       expect(waitMs).toBeLessThanOrEqual(200);
     }

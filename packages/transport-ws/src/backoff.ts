@@ -32,16 +32,16 @@ export class Backoff {
     return this.#jitter() * ceiling;
   }
 
-  /**
-   * Returns the milliseconds to wait after a refusal: between half the cap and the cap. A refusal lasts until an
-   * operator intervenes, so an early attempt gains nothing.
-   */
-  afterRefusal(): number {
-    return (this.#delayMsMax / 2) * (1 + this.#jitter());
-  }
-
   /** Resets the backoff to its initial delay. Called after a stable connection or a change of address. */
   reset(): void {
     this.#failures = 0;
   }
+}
+
+/**
+ * Returns the milliseconds to wait after a refusal: between half the cap and the cap. A refusal lasts until an operator
+ * intervenes, so an early attempt gains nothing.
+ */
+export function delayAfterRefusal(delayMsMax: number, jitter: () => number): number {
+  return (delayMsMax / 2) * (1 + jitter());
 }

@@ -2,10 +2,19 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { deferred } from '@synod/core/toolkit';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { WebSocket } from 'ws';
 import { createWebSocketClient } from '../src/client.js';
 import { createWebSocketServer, typedCalls } from '../src/index.js';
-import { createClient, startClient, startProxy, startServer } from './test-server.js';
+import {
+  callItem,
+  createClient,
+  messageOf,
+  openRaw,
+  startClient,
+  startProxy,
+  startServer,
+} from './test-server.js';
 
 describe('calls', () => {
   it('go in both directions, and handlers get the identity', async () => {
@@ -161,6 +170,36 @@ describe('reconnection', () => {
     for (const flow of proxy.flows('fromClient')) flow.onChunk = () => pongs++;
     await expect.poll(() => pongs).toBeGreaterThan(6);
     expect(events).toHaveLength(1);
+  });
+
+  it('is not needed during a long download, because pings are queued behind the answers', async () => {
+    const hub = await startServer({ heartbeatMs: 100 });
+    const { socket } = await openRaw(hub.url, 'ada');
+    socket.pause();
+    socket.send(messageOf(callItem(1, 'bytes', 16_000_000)));
+    await expect.poll(() => hub.counts.made).toBe(1);
+    const ping = vi.spyOn(WebSocket.prototype, 'ping');
+    onTestFinished(() => ping.mockRestore());
+    const hasPinged = () => {
+      socket.pong();
+      return ping.mock.calls.length > 0;
+    };
+    await expect.poll(hasPinged).toBe(true);
+  });
+
+  it('that keeps failing causes one warning, if nobody listens for events', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    const warningsBefore: number[] = [];
+    const hub = await startServer({
+      authenticate() {
+        if (warningsBefore.push(warn.mock.calls.length) < 8) throw new Error('the database is down');
+        return { id: 'ada' };
+      },
+    });
+    await startClient(hub.url, { onEvent: undefined });
+    expect(warningsBefore).toEqual([0, 0, 0, 0, 0, 1, 1, 1]);
+    expect(String(warn.mock.calls[0]?.[0])).toContain('cannot connect: the server could not check');
   });
 });
 

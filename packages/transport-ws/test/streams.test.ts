@@ -1,4 +1,5 @@
 import { EventEmitter, on } from 'node:events';
+import { Readable } from 'node:stream';
 import { deferred } from '@synod/core/toolkit';
 import { afterEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { z } from 'zod';
@@ -239,4 +240,28 @@ it('a wrapper of call and handle carries typed calls, but no streams', async () 
   const call = typedCalls<typeof methods>(ofA ?? a.transport);
   expect(await call('b', 'echo', new Date(1))).toEqual(new Date(1));
   expect(() => call.stream('b', 'items')).toThrow('pass the transport itself');
+});
+
+describe('a readable stream of Node.js', () => {
+  it('is destroyed when the loop is left while it has no data', async () => {
+    const source = new Readable({ objectMode: true, read() {} });
+    source.push(1);
+    const { b, call } = await serve({ read: (): AsyncIterable<number> => source });
+    for await (const _ of call.stream('b', 'read')) break;
+    await expect.poll(() => source.closed).toBe(true);
+    expect(b.recorder.all('handlerFailed')).toEqual([]);
+  });
+
+  it('is destroyed if it is never read, and its error does not end the process', async () => {
+    const source = new Readable({ destroy: (_, done) => done(new Error('no such file')) });
+    const { call } = await serve({ read: (): unknown => source });
+    await expect(call('b', 'read')).rejects.toMatchObject({ code: 'HANDLER_FAILED' });
+    await expect.poll(() => source.closed).toBe(true);
+  });
+
+  it('fails the stream with its error', async () => {
+    const source: Readable = new Readable({ read: () => source.destroy(new Error('a bad disk')) });
+    const { call } = await serve({ read: (): AsyncIterable<Buffer> => source });
+    expect(await collect(call.stream('b', 'read'))).toMatchObject([{ code: 'HANDLER_FAILED' }]);
+  });
 });

@@ -19,6 +19,11 @@ function unfinishedFrame(bytes: number): Uint8Array {
   return Buffer.concat([Buffer.from('82ff00000000001e848000000000', 'hex'), Buffer.alloc(bytes)]);
 }
 
+/** Returns the first fragments of a message, each of one byte. */
+function fragments(count: number): Uint8Array {
+  return Buffer.from(`02810000000001${'00810000000001'.repeat(count - 1)}`, 'hex');
+}
+
 describe('before the welcome', () => {
   it.each([
     [undefined, 'https://example.com', false],
@@ -60,6 +65,14 @@ describe('before the welcome', () => {
     expect(hub.events).toMatchObject([
       { type: 'handshakeFailed', reason: expect.stringContaining('16384 bytes') },
     ]);
+  });
+
+  it('the fragments of a message are limited, because each takes far more memory than its bytes', async () => {
+    const hub = await startServer();
+    const { write, closed } = await openRaw(hub.url);
+    write(fragments(200));
+    await closed;
+    await expect.poll(() => hub.events).toMatchObject([{ reason: expect.stringContaining('128 pieces') }]);
   });
 
   it('a client of another version is refused for good', async () => {
@@ -120,7 +133,7 @@ describe('a connection is closed, and no other', () => {
     await expect.poll(hub.downs).toEqual(['eve: the client sends requests but does not read the answers']);
   });
 
-  it.each(['an unfinished message', 'inputs', 'unread answers'])(
+  it.each(['an unfinished message', 'tiny fragments', 'inputs', 'unread answers'])(
     'if it holds the most bytes, in %s',
     async (place) => {
       const hub = await startServer({ limits: { bufferedBytesMax: 1_500_000 } });
@@ -130,6 +143,7 @@ describe('a connection is closed, and no other', () => {
       const { socket, write } = await openRaw(hub.url, 'eve');
       socket.pause();
       if (place === 'an unfinished message') write(unfinishedFrame(1_000_000));
+      else if (place === 'tiny fragments') write(fragments(4000));
       else if (place === 'unread answers') socket.send(messageOf(callItem(1, 'bytes', 16_000_000)));
       else
         for (let id = 1; id <= 20; id++) socket.send(messageOf(callItem(id, 'hang', new Uint8Array(50_000))));
@@ -175,6 +189,17 @@ describe('a call', () => {
       peer: 'ada',
       error: { code: 'SECRET' },
     });
+  });
+
+  it('gets no more time by being opened as a stream, but a real stream does', async () => {
+    const hub = await startServer({ limits: { deadlineMsMax: 20 } });
+    const { client, call } = await startClient(hub.url);
+    const items = call.stream('count', { items: 3, bytes: 300_000 })[Symbol.asyncIterator]();
+    await items.next();
+    const disguised = typedCalls<{ hang(): AsyncIterable<unknown> }>(client).stream('hang');
+    await expect(disguised[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: 'TIMED_OUT' });
+    for (const done of [false, false, true]) expect((await items.next()).done).toBe(done);
+    expect(hub.counts.running).toBe(0);
   });
 
   it('does not start while 128 others of its connection are open', async () => {

@@ -42,7 +42,7 @@ export interface PeerCallLimits {
 export interface CallLimits extends PeerCallLimits {
   /** Default timeout of this side's calls, in milliseconds. */
   readonly callTimeoutMs: number;
-  /** Maximum time that a call of the peer may take, in milliseconds. Streams are exempt. Default: no limit. */
+  /** Maximum time that a call of the peer may take, in milliseconds. Running streams are exempt. Default: no limit. */
   readonly deadlineMsMax?: number | undefined;
   /** Maximum number of entries of a received `Map` or `Set`. Default: no limit. */
   readonly entriesMax?: number | undefined;
@@ -63,6 +63,8 @@ export interface CallSettings {
     readonly guard: CallbackGuard;
     /** Creates the controller of a handler's signal. An exception in one of its listeners must not end the process. */
     createController(): AbortController;
+    /** Returns the iterator of what a method has returned. Its `return` releases the source. */
+    iteratorOf(source: AsyncIterable<unknown>): AsyncIterator<unknown>;
     handlerFailed(call: IncomingCall, error: unknown): void;
   };
   /** Whether the peer learns only of a `CallRefusedError` or `CallFailedError`, and nothing of other errors. */

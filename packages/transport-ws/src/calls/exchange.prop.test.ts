@@ -11,6 +11,7 @@ import { type ExchangeItem, itemTag, streamWindowBytes, writeItemHead } from './
 import type { ExchangeLink, PushResult } from './exchange-link.js';
 import type { ExchangeSettings } from './exchange-settings.js';
 import { writePayload } from './payload.js';
+import { iteratorOf } from './source-iterator.js';
 import { typedCalls } from './typed-calls.js';
 
 /** One end of a connection, whose send queue is full with three items. The test moves them to the other end. */
@@ -26,6 +27,7 @@ class End implements ExchangeLink {
     callbacks: {
       guard: new CallbackGuard(() => {}),
       handlerFailed() {},
+      iteratorOf,
       createController: () => new AbortController(),
     },
   };

@@ -69,16 +69,18 @@ export class ServedCall implements IncomingCall {
   isCancelled = false;
   stopTimer: (() => void) | undefined;
   /** Ends the source of a stream. Called at an abort. */
-  stopSource: (() => void) | undefined;
+  #stopSource: (() => void) | undefined;
   /** Why the caller has stopped waiting; `undefined` while it still waits. */
   #failure: Failure | undefined;
   #controller: AbortController | undefined;
   #credit = streamWindowBytes;
-  /** Ends the current wait for room or credit. */
-  #wake: ((mayContinue: boolean) => void) | undefined;
+  /** Tells the current wait of new credit, or else of an abort. */
+  #wake: ((hasCredit: boolean) => void) | undefined;
   readonly #serving: Serving;
-  /** Whether this side allows less time than the caller has asked for. */
-  readonly #isShortened: boolean;
+  /** When the caller stops waiting. */
+  readonly #askedUntil: number;
+  /** When this side aborts the call. A stream is exempt from `deadlineMsMax` only once its method has returned a source. */
+  #allowedUntil: number;
 
   constructor({ type, id, method, payload, remainingMs }: CallItem, serving: Serving) {
     const { clock, limits, keepsMessages } = serving.settings;
@@ -90,12 +92,11 @@ export class ServedCall implements IncomingCall {
     this.method = method;
     this.payload = ownBytes(payload, keepsMessages);
     this.inputBytes = payload.length;
-    const allowedMs = this.isStream
-      ? remainingMs
-      : Math.min(remainingMs, limits.deadlineMsMax ?? remainingMs);
-    this.#isShortened = allowedMs < remainingMs;
-    this.deadline =
-      this.isStream && remainingMs === 0 ? Number.POSITIVE_INFINITY : clock.now() + timerDelayMs(allowedMs);
+    const nowMs = clock.now();
+    const askedMs = this.isStream && remainingMs === 0 ? Number.POSITIVE_INFINITY : timerDelayMs(remainingMs);
+    this.#askedUntil = nowMs + askedMs;
+    this.#allowedUntil = nowMs + Math.min(askedMs, limits.deadlineMsMax ?? askedMs);
+    this.deadline = this.isStream ? this.#askedUntil : this.#allowedUntil;
   }
 
   /** Whether all earlier calls of the connection have started. */
@@ -132,19 +133,29 @@ export class ServedCall implements IncomingCall {
     }
   }
 
-  /** Aborts the call at its deadline. */
+  /** Aborts the call when its time is up. */
   startTimer(): void {
-    if (this.aborted || this.stopTimer !== undefined || this.deadline === Number.POSITIVE_INFINITY) return;
+    if (this.aborted || this.#allowedUntil === Number.POSITIVE_INFINITY) return;
     const { link, settings } = this.#serving;
-    this.stopTimer = settings.clock.after(timerDelayMs(this.deadline - settings.clock.now()), () => {
-      const reason = this.#isShortened
+    this.stopTimer ??= settings.clock.after(timerDelayMs(this.#allowedUntil - settings.clock.now()), () => {
+      const isShortened = this.#allowedUntil < this.#askedUntil;
+      const reason = isShortened
         ? `${settings.id} allows a call at most ${settings.limits.deadlineMsMax} ms`
         : 'the deadline of the call has passed';
       const failure = indefiniteFailure('TIMED_OUT', reason);
       // Otherwise the caller's own timer has ended the call.
-      if (this.#isShortened) link.push({ type: 'failure', id: this.id, failure }, 'forced');
+      if (isShortened) link.push({ type: 'failure', id: this.id, failure }, 'forced');
       this.abort(failure);
     });
+  }
+
+  /** Notes that the method has returned the source of a stream. An abort calls `stopSource`. */
+  beginStream(stopSource: () => void): void {
+    this.#stopSource = stopSource;
+    this.#allowedUntil = this.#askedUntil;
+    this.stopTimer?.();
+    this.stopTimer = undefined;
+    this.startTimer();
   }
 
   /**
@@ -198,7 +209,7 @@ export class ServedCall implements IncomingCall {
     this.stopTimer?.();
     this.#controller?.abort(this.#reason(failure));
     this.#wake?.(false);
-    this.stopSource?.();
+    this.#stopSource?.();
     this.#order.leave(this);
     this.#serving.onEnded();
   }
@@ -249,7 +260,8 @@ export class ServedCall implements IncomingCall {
   async #wait(room?: Promise<boolean>): Promise<boolean> {
     if (this.aborted) return false;
     const mayContinue = await new Promise<boolean>((resolve) => {
-      this.#wake = resolve;
+      // Credit must not end a wait for room: each new wait would add a listener to the same promise.
+      this.#wake = (hasCredit) => (hasCredit && room) || resolve(hasCredit);
       void room?.then(resolve);
     });
     return mayContinue && !this.aborted;

@@ -10,10 +10,9 @@ import type { ServedCall } from './served-call.js';
  */
 export function produce(
   call: ServedCall,
-  source: AsyncIterable<unknown>,
+  iterator: AsyncIterator<unknown>,
   encode: (item: unknown) => Payload,
 ): Promise<void> {
-  const iterator = source[Symbol.asyncIterator]();
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => {
     closing ??= (async () => void (await iterator.return?.()))();
@@ -36,7 +35,7 @@ export function produce(
   };
   return new Promise((resolve, reject) => {
     // Do not wait for the next item: a source such as `events.on` may never have one, but ends when it is told to.
-    call.stopSource = () => void close().then(resolve, reject);
+    call.beginStream(() => void close().then(resolve, reject));
     sendAll().then(resolve, reject);
   });
 }

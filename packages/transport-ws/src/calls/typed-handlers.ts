@@ -82,8 +82,9 @@ export function handlerOf(
       if (!call.isStream) return call.send({ type: 'reply', id: call.id, payload: encode(result) });
       throw call.mistake('HANDLER_FAILED', `${name} is no async generator: use call instead of call.stream`);
     }
-    if (call.isStream) return produce(call, result, encode);
-    void settings.callbacks.guard.run(name, () => result[Symbol.asyncIterator]().return?.());
+    const iterator = settings.callbacks.iteratorOf(result);
+    if (call.isStream) return produce(call, iterator, encode);
+    void settings.callbacks.guard.run(name, () => iterator.return?.());
     throw call.mistake('HANDLER_FAILED', `${name} answers with a stream: use call.stream`);
   };
   return { hasStreams: true, serve: runnerOf(method, methods, settings, answer) as Handler['serve'] };

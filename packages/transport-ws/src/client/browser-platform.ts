@@ -33,6 +33,7 @@ export const platform: ClientPlatform = {
     const callbacks = {
       guard,
       createController: () => new AbortController(),
+      iteratorOf: (source: AsyncIterable<unknown>) => source[Symbol.asyncIterator](),
       onEvent: (event: Parameters<NonNullable<typeof onEvent>>[0]) =>
         void guard.run('onEvent', () => onEvent?.(event)),
       handlerFailed({ from, method }: IncomingCall, error: unknown) {

@@ -2,7 +2,7 @@
 import { emitWarning, sharedLookup } from '@synod/core/toolkit';
 import { WebSocket } from 'ws';
 import { type CallbackEvent, Callbacks } from '../callbacks.js';
-import { linkSocketOptions, nodeLinkPlatform } from '../link/node-link.js';
+import { linkSocketOptions, nodeLinkPlatform, plainView } from '../link/node-link.js';
 import type { ClientPlatform } from './client-socket.js';
 
 /** Without `onEvent`, this many failures in a row cause a warning. */
@@ -26,6 +26,7 @@ export const platform: ClientPlatform = {
     return {
       guard: callbacks.guard,
       createController: () => callbacks.createController(),
+      iteratorOf: callbacks.iteratorOf,
       handlerFailed: callbacks.handlerFailed.bind(callbacks),
       onEvent: warn,
     };
@@ -33,7 +34,7 @@ export const platform: ClientPlatform = {
   dial(url, { onOpen, onMessage, onClose }, messageBytesMax) {
     return new WebSocket(url, { ...linkSocketOptions(messageBytesMax), autoPong: true, lookup: sharedLookup })
       .on('open', onOpen)
-      .on('message', onMessage)
+      .on('message', (message: Buffer) => onMessage(plainView(message)))
       .on('error', (error) => onClose(error.message || String(Reflect.get(error, 'code'))))
       .on('close', (code, reason) => onClose(String(reason), code));
   },

@@ -12,7 +12,7 @@ import {
   SynodError,
 } from '@synod/core';
 import { onAbort } from '@synod/core/toolkit';
-import { Backoff } from '../backoff.js';
+import { Backoff, delayAfterRefusal } from '../backoff.js';
 import { definiteFailure, notStartedFailure } from '../calls/exchange-error.js';
 import type { Failure } from '../calls/exchange-items.js';
 import type { DropReason } from '../events.js';
@@ -52,6 +52,7 @@ export class PeerLink {
   readonly #settings: TransportSettings;
   readonly #owner: PeerLinkOwner;
   readonly #backoff: Backoff;
+  readonly #jitter: () => number;
   readonly #dropping: Record<Lane, DropReason | undefined> = {
     protocol: undefined,
     log: undefined,
@@ -84,7 +85,8 @@ export class PeerLink {
     this.#owner = owner;
     const jitter = settings.random.fork(`reconnect ${settings.id} ${peer}`);
     const { baseMs, delayMsMax } = settings.reconnect;
-    this.#backoff = new Backoff(baseMs, delayMsMax, () => jitter.float());
+    this.#jitter = () => jitter.float();
+    this.#backoff = new Backoff(baseMs, delayMsMax, this.#jitter);
   }
 
   /** Returns the current state of the peer. */
@@ -239,7 +241,9 @@ export class PeerLink {
   retry(reason: string, refused: boolean, code: DisconnectCode | undefined): void {
     if (this.connection === undefined) this.lastFailure = reason;
     if (!this.dials || this.#stopped || this.#hasConnection) return;
-    const delayMs = refused ? this.#backoff.afterRefusal() : this.#backoff.afterFailure();
+    const delayMs = refused
+      ? delayAfterRefusal(this.#settings.reconnect.delayMsMax, this.#jitter)
+      : this.#backoff.afterFailure();
     this.#cancelRetry = this.#settings.clock.after(delayMs, () => this.#dial());
     this.#settings.onEvent({ type: 'retrying', peer: this.peer, reason, code, delayMs });
   }

@@ -27,3 +27,8 @@ export const nodeLinkPlatform: LinkPlatform = {
 export function linkSocketOptions(messageBytesMax: number) {
   return { closeTimeout: 500, ...socketOptions({ frameBytesMax: messageBytesMax }) };
 }
+
+/** Returns a received message as a plain array, whose views are cheaper to create than those of a `Buffer`. */
+export function plainView({ buffer, byteOffset, length }: Buffer): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, length);
+}

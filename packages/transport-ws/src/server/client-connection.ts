@@ -16,7 +16,7 @@ import {
   readHello,
   writeWelcome,
 } from '../link/link-handshake.js';
-import { nodeLinkPlatform } from '../link/node-link.js';
+import { nodeLinkPlatform, plainView } from '../link/node-link.js';
 import type { BufferBudget, BufferHolder } from './buffer-budget.js';
 import type { ClientIdentity, ServerSettings } from './server-options.js';
 
@@ -35,6 +35,11 @@ const closeReasonBytesMax = 123;
 
 /** Limit on the small answers, such as refusals, that are added to a full send queue. */
 const excessBytesMax = 1024 * 1024;
+
+/** Estimated memory of a fragment or a read that `ws` keeps, without its bytes. */
+const pieceBytes = 400;
+/** Maximum number of such pieces before the welcome. */
+const helloPiecesMax = 128;
 
 /** A connection of a client. */
 export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferHolder {
@@ -67,6 +72,7 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
     this.#onHello = onHello;
     const onControlFrame = (data: Buffer): void => this.#countFrame(data.length);
     this.#tcp?.prependListener('data', (chunk: Buffer) => this.#onRead(chunk.length));
+    this.#tcp?.on('data', () => this.#afterRead());
     socket.on('message', (data: Buffer, isBinary) => this.#onMessage(data, isBinary));
     socket.on('ping', onControlFrame).on('pong', onControlFrame);
     socket.on('error', (error) => this.end(error.message, closeCode.damaged));
@@ -78,7 +84,8 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
 
   get heldBytes(): number {
     if (this.link === undefined || this.isEnded) return 0;
-    return this.#partialBytes + this.link.queuedBytes + this.link.exchange.heldBytes;
+    const receivedBytes = this.#partialBytes + piecesOf(this.#socket) * pieceBytes;
+    return receivedBytes + this.link.queuedBytes + this.link.exchange.heldBytes;
   }
 
   /** Sends the welcome, and starts to carry calls. */
@@ -139,9 +146,9 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
 
   /** A browser answers a ping even while its page is frozen, but does not show it to the page. So the page gets a beat. */
   beat(): void {
-    if (this.#socket.bufferedAmount > 0) return;
+    // Also behind queued answers: a client that only downloads sends nothing but pongs.
     this.#socket.ping();
-    this.link?.push({ type: 'beat' }, 'bounded');
+    if (this.#socket.bufferedAmount === 0) this.link?.push({ type: 'beat' }, 'bounded');
   }
 
   onSilence(): void {
@@ -164,11 +171,20 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
   #onRead(bytes: number): void {
     this.#partialBytes += bytes;
     this.#lastReadBytes = bytes;
+    if ((this.link === undefined || this.isEnded) && this.#partialBytes > messageBytesMin)
+      this.#cutHandshake(`${messageBytesMin} bytes`);
+  }
+
+  /** Runs when `ws` has handled a read, and its complete messages. */
+  #afterRead(): void {
     if (this.link !== undefined && !this.isEnded) this.#host.budget.update(this);
-    else if (this.#partialBytes > messageBytesMin) {
-      this.end(`received more than ${messageBytesMin} bytes during the handshake`);
-      this.#socket.terminate();
-    }
+    else if (piecesOf(this.#socket) > helloPiecesMax)
+      this.#cutHandshake(`${helloPiecesMax} pieces of a message`);
+  }
+
+  #cutHandshake(limit: string): void {
+    this.end(`received more than ${limit} during the handshake`);
+    this.#socket.terminate();
   }
 
   #countFrame(bytes: number): void {
@@ -187,7 +203,7 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
       // This forgets longer headers: only the rest of the last read can belong to the next message.
       this.#partialBytes = Math.min(this.#partialBytes, this.#lastReadBytes);
       if (message.length > batchBytesMax) checkSingleItem(message);
-      this.link.receive(message);
+      this.link.receive(plainView(message));
       this.#host.budget.update(this);
     } catch (error) {
       if (!(error instanceof DecodeError)) this.#host.settings.guard.report('a message of a client', error);
@@ -212,4 +228,13 @@ function checkSingleItem(message: Uint8Array): void {
   reader.u8();
   reader.bytes();
   if (reader.remaining > 0) throw new DecodeError('a long message has several items');
+}
+
+/** Returns the number of fragments and reads of an unfinished message. `ws` has no public way to tell. */
+function piecesOf(socket: WebSocket): number {
+  const receiver: { _fragments?: unknown[]; _buffers?: unknown[] } | undefined = Reflect.get(
+    socket,
+    '_receiver',
+  );
+  return (receiver?._fragments?.length ?? 0) + (receiver?._buffers?.length ?? 0);
 }

@@ -55,7 +55,7 @@ export interface ServerLimits extends HandshakeRateLimits {
   readonly entriesMax: number;
   /** Maximum nesting depth of a value from a client; at most 500. Default 64. */
   readonly depthMax: number;
-  /** Longest timeout that a client may request for a call, in milliseconds. Streams are exempt. Default 300000. */
+  /** Longest timeout that a client may request for a call, in milliseconds. A stream is exempt once its method has returned it. Default 300000. */
   readonly deadlineMsMax: number;
   /** Longest time for which a message may wait until its client has read it, in milliseconds. Default 30000. */
   readonly unreadMsMax: number;
