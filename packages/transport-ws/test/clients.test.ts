@@ -204,6 +204,22 @@ describe('reconnection', () => {
 });
 
 describe('close', () => {
+  it.each(['server', 'client'])('of a busy %s leaves no call with an unknown effect', async (side) => {
+    const hub = await startServer();
+    const { client, call } = await startClient(hub.url, { reconnect: false });
+    const busy = deferred();
+    const callUntilFailure = async () => {
+      for (;;) {
+        await (side === 'server' ? call('echo', 1) : hub.call('ada', 'echo', 1));
+        busy.resolve();
+      }
+    };
+    const effects = Array.from({ length: 600 }, () => callUntilFailure().catch(({ effect }) => effect));
+    await busy.promise;
+    await (side === 'server' ? hub.server : client).close();
+    expect(new Set(await Promise.all(effects))).toEqual(new Set(['none']));
+  });
+
   it('of a server lets open calls end, and later calls go to the next server meanwhile', async () => {
     const hub = await startServer();
     const [began, result] = [deferred(), deferred<number>()];

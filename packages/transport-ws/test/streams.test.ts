@@ -249,7 +249,7 @@ describe('a readable stream of Node.js', () => {
     const { b, call } = await serve({ read: (): AsyncIterable<number> => source });
     for await (const _ of call.stream('b', 'read')) break;
     await expect.poll(() => source.closed).toBe(true);
-    expect(b.recorder.all('handlerFailed')).toEqual([]);
+    expect(b.recorder.events('handlerFailed')).toEqual([]);
   });
 
   it('is destroyed if it is never read, and its error does not end the process', async () => {

@@ -57,7 +57,7 @@ export function checkMethodName(name: string): void {
   const bytes = isShort ? encodeUtf8(parseText(name, 'the method name')).length : 0;
   if (bytes >= 1 && bytes <= methodNameBytesMax) return;
   throw new InvalidArgumentError(
-    `the method name has ${typeof name === 'string' ? `${name.length} characters` : `type ${typeof name}`}: it must be a string of 1 to ${methodNameBytesMax} bytes`,
+    `the method name is ${describeValue(name)}: it must be a string of 1 to ${methodNameBytesMax} bytes`,
   );
 }
 
@@ -69,6 +69,6 @@ export function checkMethodName(name: string): void {
 export function addHandler({ handlers }: ExchangeSettings, method: string, handler: Handler): void {
   checkMethodName(method);
   if (handlers.has(method))
-    throw new InvalidArgumentError(`${JSON.stringify(method)} already has a handler: remove it first`);
+    throw new InvalidArgumentError(`${describeValue(method)} already has a handler: remove it first`);
   handlers.set(method, handler);
 }

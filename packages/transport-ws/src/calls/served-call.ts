@@ -141,7 +141,7 @@ export class ServedCall implements IncomingCall {
       const isShortened = this.#allowedUntil < this.#askedUntil;
       const reason = isShortened
         ? `${settings.id} allows a call at most ${settings.limits.deadlineMsMax} ms`
-        : 'the deadline of the call has passed';
+        : 'the deadline has passed';
       const failure = indefiniteFailure('TIMED_OUT', reason);
       // Otherwise the caller's own timer has ended the call.
       if (isShortened) link.push({ type: 'failure', id: this.id, failure }, 'forced');

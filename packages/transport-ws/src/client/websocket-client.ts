@@ -97,7 +97,7 @@ class Client implements WebSocketClient {
     this.#stop(definiteFailure('CLOSED', reason));
     this.#cancelRetry?.();
     const close = async ([link, end]: [BatchLink, (reason: string) => void]): Promise<void> => {
-      if (!link.isEnded) await drain(link.exchange, drainMs);
+      if (!link.isEnded) await drain(link, drainMs);
       end(reason);
     };
     await Promise.all([...this.#connections].map(close));

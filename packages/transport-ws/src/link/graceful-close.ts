@@ -1,6 +1,6 @@
 /** The graceful end of the connections of a server or a client. */
 import { deferred, parseInteger, parseKnown, timerDelayMsMax } from '@synod/core/toolkit';
-import type { Exchange } from '../calls/exchange.js';
+import type { BatchLink } from './batch-link.js';
 
 /** Options for closing a server or a client. */
 export interface DrainOptions {
@@ -18,10 +18,13 @@ export function parseDrainMs(options: DrainOptions): number {
 }
 
 /** Resolves when the other end has all answers, the connection has ended, or `drainMs` have passed. */
-export async function drain(exchange: Exchange, drainMs: number): Promise<void> {
+export async function drain(link: BatchLink, drainMs: number): Promise<void> {
   if (drainMs === 0) return;
+  const { exchange } = link;
   const timeout = deferred();
   const timer = setTimeout(timeout.resolve, drainMs);
   await Promise.race([timeout.promise, exchange.drain().then(() => exchange.finish())]);
   clearTimeout(timer);
+  // The refusals of the last calls, without which their callers could not know that they had no effect.
+  link.flush();
 }

@@ -190,8 +190,7 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
     if (this.#connections.size === 0) return;
     // Each connection ends as soon as it is idle, so that its client can move to another server.
     const close = async (connection: ClientConnection): Promise<void> => {
-      if (connection.link !== undefined && !connection.isEnded)
-        await drain(connection.link.exchange, drainMs);
+      if (connection.link !== undefined && !connection.isEnded) await drain(connection.link, drainMs);
       connection.end('the server was closed', closeCode.closing);
     };
     await Promise.all([...this.#connections].map(close));
