@@ -2,6 +2,7 @@
 import { mkdtemp, open, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { dirname } from 'node:path/posix';
 import type { FileSystem } from '@synod/core';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { lockDirectory } from '../src/disk/directory-lock.js';
@@ -12,6 +13,7 @@ import { entryOf, storeSnapshot, writeOf } from './test-storage.js';
 let directory = '';
 const segment = 'wal/00000001.log';
 const incarnation = '1'.repeat(32);
+const diskFull = Object.assign(new Error('full'), { code: 'ENOSPC' });
 const inodeOf = async (path: string) => (await stat(join(directory, path))).ino;
 
 beforeEach(async () => {
@@ -81,6 +83,30 @@ it('an owner on another machine is only known to be silent', async () => {
   expect(lock.previousOwner).toBe('silent');
 });
 
+it('an owner is still only silent if its successor has crashed, perhaps before it was fenced', async () => {
+  const path = join(directory, 'lock');
+  await writeFile(path, JSON.stringify({ pid: 1, host: 'other', started: '', kernel: 'other' }));
+  for (const _ of [1, 2, 3]) {
+    const lock = await lockDirectory(directory, 20);
+    const left = await readFile(path, 'latin1');
+    await lock.release();
+    expect(lock.previousOwner).toBe('silent');
+    // No process has this id.
+    await writeFile(path, left.replaceAll(`"pid":${process.pid},`, `"pid":-1,`));
+  }
+});
+
+it('the log is fenced if its folder is a link to another disk', async () => {
+  await openAsOwner();
+  const real = nodeFileSystem(directory);
+  const rename = async (from: string, to: string) => {
+    if (dirname(from) !== dirname(to)) throw Object.assign(new Error('another disk'), { code: 'EXDEV' });
+    await real.rename(from, to);
+  };
+  await fencePreviousOwner({ ...real, rename }, 'silent');
+  expect(await storedEntries()).toEqual([entryOf(1)]);
+});
+
 it.skipIf(process.platform === 'win32')(
   'a batch that the owner saves during the takeover is kept',
   async () => {
@@ -107,7 +133,7 @@ it.each([
     ...real,
     async open(path, mode) {
       const isFull = !reserveHelps || (await real.list('.')).includes('reserve');
-      if (mode === 'create' && isFull) throw Object.assign(new Error('full'), { code: 'ENOSPC' });
+      if (mode === 'create' && isFull) throw diskFull;
       return await real.open(path, mode);
     },
   };
@@ -116,6 +142,28 @@ it.each([
   expect((await readFile(join(directory, segment))).equals(await original.readFile())).toBe(true);
   expect(await real.list('wal')).toEqual(['00000001.log']);
 });
+
+it.skipIf(process.platform === 'win32')(
+  'a batch that the owner saves during the takeover is kept if it needs the reserve',
+  async () => {
+    const owner = await openAsOwner();
+    const real = nodeFileSystem(directory);
+    const fileSystem: FileSystem = {
+      ...real,
+      async rename(from, to) {
+        if (to === segment) await owner.save(writeOf([entryOf(2)]));
+        await real.rename(from, to);
+      },
+      async open(path, mode) {
+        const file = await real.open(path, mode);
+        if (path !== segment || !(await real.list('.')).includes('reserve')) return file;
+        return Object.assign(file, { write: () => Promise.reject(diskFull) });
+      },
+    };
+    await fencePreviousOwner(fileSystem, 'silent');
+    expect(await storedEntries()).toEqual([entryOf(1), entryOf(2)]);
+  },
+);
 
 it('a log that was closed is not copied', async () => {
   await storedEntries();

@@ -13,13 +13,11 @@ import { directoryOf, rootDirectory, temporarySuffix, withFile } from '../files/
 import { reservePath } from '../files/reserve.js';
 import { logEndPath, readLogEnd } from '../log/log-end.js';
 import { listSegments } from '../log/recovery.js';
-import { segmentPath, walDirectory } from '../log/segment.js';
+import { segmentPath } from '../log/segment.js';
 import { readIdentity } from '../open-wal.js';
 import type { DirectoryLock } from './directory-lock.js';
 import { threadPool } from './disk.js';
 
-/** After a crash, recovery deletes this file like any other temporary one. */
-const copyPath = `${walDirectory}/copy${temporarySuffix}`;
 const chunkBytes = 1 << 20;
 
 /**
@@ -35,11 +33,10 @@ export async function fencePreviousOwner(
   const names = await fileSystem.list(rootDirectory);
   if (last === undefined || (previousOwner === 'none' && !(await wasLeftOpen(fileSystem, names)))) return;
   // `log-end` comes first, so that it never counts a batch that the copy of the segment lacks.
-  for (const path of [...names.filter((name) => name === logEndPath), segmentPath(last)]) {
-    if (await replaceWithCopy(fileSystem, path)) continue;
-    await fileSystem.remove(reservePath);
-    await replaceWithCopy(fileSystem, path);
-  }
+  for (const path of [...names.filter((name) => name === logEndPath), segmentPath(last)])
+    await withReserve(fileSystem, () => replaceWithCopy(fileSystem, path)).catch((error: unknown) => {
+      if (!isOutOfSpace(error)) throw error;
+    });
 }
 
 /**
@@ -75,8 +72,20 @@ async function wasLeftOpen(fileSystem: FileSystem, names: readonly string[]): Pr
   }
 }
 
-/** Returns false if the disk has no room for the copy. */
-async function replaceWithCopy(fileSystem: FileSystem, path: string): Promise<boolean> {
+/** If the disk is full, releases the reserve and calls `write` once more. */
+async function withReserve(fileSystem: FileSystem, write: () => Promise<void>): Promise<void> {
+  try {
+    await write();
+  } catch (error) {
+    if (!isOutOfSpace(error)) throw error;
+    await fileSystem.remove(reservePath);
+    await write();
+  }
+}
+
+async function replaceWithCopy(fileSystem: FileSystem, path: string): Promise<void> {
+  // The copy lies beside the original, because the folder of the log may be on another disk.
+  const copyPath = `${directoryOf(path)}/copy${temporarySuffix}`;
   const copyFrom = (original: FileHandle) =>
     withFile(fileSystem, copyPath, 'create', (copy) => makeEqual(copy, original));
   try {
@@ -89,15 +98,13 @@ async function replaceWithCopy(fileSystem: FileSystem, path: string): Promise<bo
       await withFile(fileSystem, path, 'existing', async (original) => {
         await copyFrom(original);
         await fileSystem.rename(copyPath, path);
-        // The owner may have continued, and acknowledged batches until the rename.
-        if (path !== logEndPath)
-          await withFile(fileSystem, path, 'existing', (copy) => makeEqual(copy, original));
+        // The owner may have continued, and acknowledged batches until the rename. They are lost once `original` is closed.
+        const catchUp = () => withFile(fileSystem, path, 'existing', (copy) => makeEqual(copy, original));
+        if (path !== logEndPath) await withReserve(fileSystem, catchUp);
       });
     await fileSystem.syncDirectory(directoryOf(path));
-    return true;
   } catch (error) {
     await fileSystem.remove(copyPath).catch(() => undefined);
-    if (isOutOfSpace(error)) return false;
     throw error;
   }
 }
