@@ -25,7 +25,7 @@ export function firstNumberAfter(index: LogIndex, createdMs = 0): number {
   if (Date.now() < createdMs)
     throw new SynodError({
       code: 'CLOCK_BEHIND',
-      message: `${clock}, but the backup is from ${new Date(createdMs).toISOString()}, so fencing tokens could be issued twice: correct the clock, or restore on a machine whose clock is past that time`,
+      message: `${clock}, but the backup is from ${new Date(createdMs).toISOString()}, so fencing tokens could be issued twice: correct the clock. If the time of the backup is wrong, run the restore on any machine with its clock set just past that time`,
     });
   if (first <= index || first >= 2 ** 52)
     throw new InvalidArgumentError(
