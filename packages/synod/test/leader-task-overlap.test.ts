@@ -13,8 +13,13 @@ interface Run {
 }
 
 /** Starts nodes with a task that needs `finishMs` after its signal. With three nodes, the first run is on n1. */
-async function startTasks(engine: EngineKind, finishMs: number, ids = ['n1', 'n2', 'n3']) {
-  const cluster = manualCluster(engine, ids, 2000);
+async function startTasks(
+  engine: EngineKind,
+  finishMs: number,
+  ids = ['n1', 'n2', 'n3'],
+  electionTimeoutMs = 2000,
+) {
+  const cluster = manualCluster(engine, ids, electionTimeoutMs);
   const { clock, pass } = cluster;
   const runs: Run[] = [];
   const register = (node: Awaited<ReturnType<typeof cluster.start>>) =>
@@ -80,6 +85,12 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
     const { network, pass, runs } = await startTasks(engine, 0);
     network.partition(['n1', 'n2'], ['n3']);
     await pass(12_000);
+    expect(runs).toEqual([{ id: 'n1', beganMs: expect.any(Number) }]);
+  });
+
+  it('an idle leader keeps its task under the shortest lease', async () => {
+    const { pass, runs } = await startTasks(engine, 0, undefined, 300);
+    await pass(6000);
     expect(runs).toEqual([{ id: 'n1', beganMs: expect.any(Number) }]);
   });
 
