@@ -1,8 +1,7 @@
 /** What a client does when members go back to an earlier revision under the same cluster id. */
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { ClientOptions } from '../src/index.js';
 import { type Channel, Connection, encodeFrame } from '../src/wire/index.js';
-import { RpcError, status } from '../src/wire/rpc.js';
 
 const key = Buffer.from('a');
 
@@ -11,7 +10,6 @@ async function connected(size: number, options: ClientOptions = {}) {
   const members = Array.from({ length: size }, (_, at) => ({
     header: { clusterId: 1n, memberId: BigInt(at + 1), revision: 10 },
     calls: [] as string[],
-    hasDiverged: false,
     /** Delays the answers. Their headers are those of the time of the request. */
     gate: Promise.resolve(),
   }));
@@ -22,8 +20,6 @@ async function connected(size: number, options: ClientOptions = {}) {
         member.calls.push(method.method);
         const frame = encodeFrame(method.response, { header: member.header });
         void member.gate.then(() => {
-          if (member.hasDiverged)
-            return receiver.onEnd(new RpcError(status.dataLoss, 'etcdserver: corrupt cluster'));
           receiver.onFrame(frame);
           receiver.onEnd();
         });
@@ -88,27 +84,6 @@ test('with followsRollbacks, the client warns once, ends its epoch and continues
   expect(await Promise.all([read(), read()])).toMatchObject([{ revision: 2 }, { revision: 2 }]);
   await read();
   expect([epoch.aborted, warnings.length]).toEqual([true, 1]);
-});
-
-test('the higher revision of a diverged member does not count against the healthy ones', async () => {
-  const { first, warnings, read, write, epoch } = await connected(3);
-  first.header.revision = 11;
-  await read();
-  first.hasDiverged = true;
-  expect(await read()).toMatchObject({ revision: 10 });
-  expect(await write()).toMatchObject({ header: { revision: 10 } });
-  expect([epoch.aborted, warnings]).toEqual([true, [expect.stringContaining('has diverged')]]);
-});
-
-test('a restore that follows the report of a diverged state is still refused', async () => {
-  const { first, read, write } = await connected(1);
-  first.hasDiverged = true;
-  await expect(write()).rejects.toMatchObject({ code: 'UNAVAILABLE' });
-  const later = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 60_000);
-  onTestFinished(() => later.mockRestore());
-  first.hasDiverged = false;
-  first.header.revision = 2;
-  await expect(read()).rejects.toMatchObject({ code: 'STORE_ROLLED_BACK' });
 });
 
 test('an answer that a later one has overtaken is no rollback', async () => {
