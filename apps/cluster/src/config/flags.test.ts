@@ -185,22 +185,24 @@ describe("etcd's syntax", () => {
     ['data-dir: !!binary YWJj', 'abc'],
     ['data-dir: 2024-01-01', '2024-01-01'],
     ['NAME: x', 'x.etcd'],
+    ['id: x\ndata-dir: a', 'a'],
+    ['name: ""\ndata-dir: a', 'a'],
   ])("chooses etcd's directory for %j", async (yaml, directory) => {
     expect(directoryOf(await read(yaml))).toBe(directory);
   });
 
-  it.each(['dataDir: a', 'data-dir: a\ndata: b', 'experimental-data-dir: a'])(
-    'refuses %j, where etcd would use another directory',
-    async (yaml) => {
-      await expect(read(yaml)).rejects.toThrow(/etcd ignores .* with the key data-dir/);
-    },
-  );
-
-  it.each(['data: a', 'id: a'])("refuses %j once etcd's default directory exists", async (line) => {
-    const name = path.join(root, line.replace(': ', '-'));
-    await read(`name: ${name}\n${line}`);
-    await fs.mkdir(`${name}.etcd`);
-    await expect(read(`name: ${name}\n${line}`)).rejects.toThrow(/etcd ignores/);
+  it.each([
+    'dataDir: a',
+    'data: a',
+    'data-dir: a\ndata: b',
+    'experimental-data-dir: a',
+    'id: a',
+    'id: a\ndata-dir: ""',
+    'name: ""',
+    'client-transport-security:\n  data-dir: a',
+    'client-transport-security:\n  name: a',
+  ])('refuses %j, where etcd would use another directory', async (yaml) => {
+    await expect(read(yaml)).rejects.toThrow(/etcd would use another data directory.* with the key data-dir/);
   });
 
   it.each([
