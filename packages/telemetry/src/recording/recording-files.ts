@@ -184,7 +184,7 @@ export class RecordingFiles {
       writtenMs: Date.now(),
     };
     await fs.mkdir(directory, { recursive: true, mode: ownerOnly.directory });
-    const { freeBytes } = await diskSpaceOf(directory, await fs.statfs(directory));
+    const { freeBytes } = diskSpaceOf(await fs.statfs(directory));
     if (freeBytes < neededBytes + freeBytesMin) throw new Error('the disk is almost full');
     // Only the owner may read the file, because it contains keys and values.
     this.#open = { file, handle: await fs.open(file.path, 'wx', ownerOnly.file) };

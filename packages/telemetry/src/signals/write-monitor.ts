@@ -161,11 +161,7 @@ export class WriteMonitor {
     // Allow only one call at a time. On a blocked disk, further calls would occupy all threads of the pool.
     if (this.#isReadingSpace || this.#directory === undefined) return;
     this.#isReadingSpace = true;
-    const directory = this.#directory;
-    this.space = await statfs(directory).then(
-      (counts) => diskSpaceOf(directory, counts),
-      () => ({}),
-    );
+    this.space = await statfs(this.#directory).then(diskSpaceOf, () => ({}));
     this.#isReadingSpace = false;
   }
 }
