@@ -24,11 +24,13 @@ export function refusedCertificate(links: readonly Link[], view: ClusterView): C
   const next = (whose: string) => `Check the peer certificate of ${whose}: ${requirements}.`;
   if (refusal !== undefined) {
     const caller = probed.find((link) => link.peer === refusal.id && isDroppedAfterTls(link, view))?.from;
+    // A report for a reader who may not see clients has no detail.
+    const where = refusal.detail ? 'at that address' : `whose address the log of ${refusal.id} names`;
     const found = {
       code: 'PEER_REFUSED',
       cause: `${refusal.id} refuses the certificate of ${caller ?? 'a node that connects to it'}.`,
       details: quoteDetail('The last one', refusal),
-      next: next(caller ?? `the node at that address${dropped ? ` and of ${dropped.from}` : ''}`),
+      next: next(caller ?? `the node ${where}${dropped ? ` and of ${dropped.from}` : ''}`),
     } as const;
     return { ...found, evidence: [...factsOf(refusals), ...complete(found, [], links).evidence] };
   }
