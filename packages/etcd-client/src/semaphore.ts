@@ -26,9 +26,9 @@ export class Semaphore {
     return this.#used === 0;
   }
 
-  /** Whether any caller waits for capacity. */
-  get hasWaiters(): boolean {
-    return this.#waiting.size > 0;
+  /** Number of callers that wait for capacity. */
+  get waiters(): number {
+    return this.#waiting.size;
   }
 
   /** Takes `weight` units, or returns false if no capacity is left. The last caller may overshoot the capacity. */

@@ -83,6 +83,11 @@ export class Shutdown {
     return this.#holders.size > 0;
   }
 
+  /** Number of calls of {@link runWrite} that have not ended. */
+  get writesInFlight(): number {
+    return this.#writesInFlight;
+  }
+
   /** Starts the shutdown. A later call can shorten the wait. */
   async close(options: CloseOptions = {}): Promise<void> {
     const { signal, timeoutMs } = parseCloseOptions(options);
