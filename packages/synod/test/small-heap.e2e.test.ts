@@ -5,10 +5,27 @@ import { afterAll, expect, it } from 'vitest';
 
 afterAll(cleanUp);
 
-it('oversized copies and floods of calls are refused', async () => {
-  const program = fileURLToPath(new URL('support/small-heap.mjs', import.meta.url));
+async function outcomesOf(name: string): Promise<unknown> {
+  const program = fileURLToPath(new URL(`support/${name}.mjs`, import.meta.url));
   const command = [process.execPath, '--max-old-space-size=96', program, await temporaryDirectory('heap')];
-  expect(JSON.parse(await new Subprocess(command).result())).toEqual({
+  return JSON.parse(await new Subprocess(command).result());
+}
+
+it('a scan that would fill the heap is refused, and changes nothing', async () => {
+  expect(await outcomesOf('small-heap-scan')).toEqual({
+    watch: 'TOO_LARGE',
+    handler: 'TOO_LARGE',
+    part: 50_000,
+  });
+});
+
+it('the client of an embedded store refuses a flood of calls', async () => {
+  const some = ['ok', 'OVERLOADED'];
+  expect(await outcomesOf('small-heap-store')).toEqual({ fitting: ['ok'], puts: some, gets: some });
+});
+
+it('oversized copies and floods of calls are refused', async () => {
+  expect(await outcomesOf('small-heap')).toEqual({
     input: 'TOO_LARGE',
     nested: 'TOO_LARGE',
     store: 'TOO_LARGE',

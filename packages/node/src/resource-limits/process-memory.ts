@@ -113,6 +113,18 @@ function meter(kind: string, limit: number, source: string, low: number, exhaust
 }
 
 /**
+ * Returns whether synchronous work that keeps allocating must stop before V8 ends the process. Collects garbage first
+ * if the heap looks full. The distance between the two thresholds keeps such collections rare.
+ */
+export function isHeapNearlyFull(): boolean {
+  if ('bun' in process.versions) return false;
+  const usedShare = () => heapUsage().heapUsed / heapLimit();
+  if (usedShare() < 0.86) return false;
+  collectGarbage();
+  return usedShare() >= 0.8;
+}
+
+/**
  * Forces a garbage collection. Restores V8's flag `--expose-gc` afterwards, so that the application's contexts and
  * workers do not get a global `gc`.
  */

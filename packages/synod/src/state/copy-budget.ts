@@ -6,19 +6,20 @@
  * inputs, to handlers, which run on the leader alone, and to queries. It must never apply to a committed entry.
  */
 import { SynodError } from '@synod/core';
-import { memoryShare } from '@synod/node/internal';
+import { isHeapNearlyFull, memoryShare } from '@synod/node/internal';
 import type { CopyListener } from './plain-data.js';
 
 /** Memory for the copies of one input, handler or query, in bytes: a quarter of the heap. */
 export const copyBytesMax = memoryShare(1 / 8, Number.POSITIVE_INFINITY);
 
-/** A copy would need too much memory. Nothing was changed. Code `TOO_LARGE`. */
+/** Number of drafts that take about 1/32 of the heap. Work that has fewer is not to blame for a full heap. */
+const harmlessDrafts = copyBytesMax / 8 / 256;
+const draftsPerCheck = 2048;
+
+/** A copy, or the drafts of a scan, would need too much memory. Nothing was changed. Code `TOO_LARGE`. */
 export class CopyTooLargeError extends SynodError {
-  constructor(subject: string, bytesMax: number) {
-    super({
-      code: 'TOO_LARGE',
-      message: `copying ${subject} needs more than the allowed ${bytesMax} bytes of memory: split the data into smaller calls. An object that occurs in several places is copied for each, so refer to it by an id`,
-    });
+  constructor(message: string) {
+    super({ code: 'TOO_LARGE', message });
   }
 }
 
@@ -27,6 +28,7 @@ export class CopyBudget implements CopyListener {
   readonly #subject: string;
   readonly #bytesMax: number;
   #bytes = 0;
+  #isHeapFull = false;
 
   /** @param subject - What is copied, for the error message. */
   constructor(subject: string, bytesMax = copyBytesMax) {
@@ -37,6 +39,23 @@ export class CopyBudget implements CopyListener {
   /** @throws {@link CopyTooLargeError} when the budget is used up. */
   reserve(bytes: number): void {
     this.#bytes += bytes;
-    if (this.#bytes > this.#bytesMax) throw new CopyTooLargeError(this.#subject, this.#bytesMax);
+    if (this.#bytes <= this.#bytesMax) return;
+    throw new CopyTooLargeError(
+      `copying ${this.#subject} needs more than the allowed ${this.#bytesMax} bytes of memory: split the data into smaller calls. An object that occurs in several places is copied for each, so refer to it by an id`,
+    );
+  }
+
+  /**
+   * Must be called before each new draft. A scan may use whatever room the state has left, so the heap is measured.
+   *
+   * @throws {@link CopyTooLargeError} when the heap is nearly full.
+   */
+  checkDrafts(count: number): void {
+    if (count < harmlessDrafts || count % draftsPerCheck !== 0) return;
+    this.#isHeapFull ||= isHeapNearlyFull();
+    if (!this.#isHeapFull) return;
+    throw new CopyTooLargeError(
+      `the heap is nearly full after one handler or query has visited ${count} objects of the state: visit fewer at a time, or raise --max-old-space-size`,
+    );
   }
 }
