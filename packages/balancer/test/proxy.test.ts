@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import * as http from 'node:http';
 import { connect } from 'node:net';
+import { buffer } from 'node:stream/consumers';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type BalancedFetchOptions, balancedFetch } from '../src/fetch/index.js';
@@ -107,6 +108,36 @@ describe.each([
       await ask(url, { path, headers: { host: other } });
     const paths = ['/x', `//${other}/x`, '/x', '/x', '/x', '/a%2Fb?c=/../'];
     expect([a.requests, b.requests]).toEqual([paths.map((path) => `GET /api${path}`), []]);
+  });
+
+  it('refuses a path that leaves the base path on servers that decode it first', async () => {
+    const { url } = await start();
+    for (const path of ['/..%2fx', '/y%2F%2e%2E%2F..', '/..%5Cx', '/..;/x', '/y/../..;a/x'])
+      expect([path, (await ask(url, { path })).status]).toEqual([path, 400]);
+    await ask(url, { path: '/..a/b..%2f...?c=/..%2f' });
+    expect(a.requests).toEqual(['GET /api/..a/b..%2f...?c=/..%2f']);
+  });
+
+  it('keeps the bytes of a file name that follows Content-Length', async () => {
+    const disposition = 'attachment; filename="é€"';
+    a.handler = ({ socket }) =>
+      void socket.end(`HTTP/1.1 200 OK\r\ncontent-length: 1\r\ncontent-disposition: ${disposition}\r\n\r\n1`);
+    const { status, headers } = await ask((await start()).url);
+    expect([status, headers['content-disposition']]).toEqual([
+      200,
+      Buffer.from(disposition).toString('latin1'),
+    ]);
+  });
+
+  it("breaks the client's connection if a body without a length or chunks ends with a reset", async () => {
+    let reset = () => {};
+    a.handler = ({ socket }) => {
+      socket.write('HTTP/1.1 200 OK\r\n\r\ntoken');
+      reset = () => void socket.resetAndDestroy();
+    };
+    const [response] = await once(http.get((await start()).url, { agent: false }), 'response');
+    reset();
+    await expect(buffer(response)).rejects.toThrow('aborted');
   });
 
   it('keeps redirects and cookies, and sends a body that matches its encoding', async () => {
@@ -250,6 +281,16 @@ describe('proxyNode', () => {
     const { headers, body } = await ask(url, { headers: { 'x-user': 'forged' } });
     expect([headers['set-cookie'], String(body)]).toEqual([['a=1', 'b=2'], 'checked']);
   });
+});
+
+it('proxy keeps a whole body for a slow client if the server closes its idle connection', async () => {
+  // The last byte fills the proxy's buffer.
+  const body = Buffer.alloc(256 * 1024);
+  a.handler = ({ socket }, response) => void response.end(body, () => socket.end());
+  const upstream = balancedFetch([a.url]);
+  const response = await proxy(upstream, new Request('http://front/'));
+  await expect.poll(() => upstream.balancer.status()[0]?.inFlight).toBe(0);
+  expect((await response.arrayBuffer()).byteLength).toBe(body.length);
 });
 
 it.each([

@@ -1,13 +1,15 @@
 /**
  * Notices a chunked body that ends without its last chunk. If the response has `Connection: close`, older versions of
  * undici, such as that of Node 20, report such a body as complete. A body that is really complete ends while its socket
- * is still being read. Only undici's diagnostics channels show the socket.
+ * is still being read. All versions also take a reset for the end of a body that has neither chunks nor a length, although
+ * only a normal close ends it (RFC 9112 §8). Only undici's diagnostics channels show the socket.
  */
 import { headerOf } from './headers.js';
 
 interface Socket {
   readonly readableEnded: boolean;
   readonly destroyed: boolean;
+  readonly errored?: unknown;
 }
 
 /** One request on an HTTP/1.1 connection. */
@@ -37,8 +39,10 @@ export function watchTransfer(): Transfer {
 
 /** Returns the error for a response that undici has reported as complete, if it is not. */
 export function cutError(transfer: Transfer | undefined, headers: unknown): Error | undefined {
-  if (!transfer?.endedWithSocket || !/chunked\s*$/i.test(headerOf(headers, 'transfer-encoding') ?? ''))
-    return undefined;
+  if (!transfer?.endedWithSocket) return undefined;
+  const isChunked = /chunked\s*$/i.test(headerOf(headers, 'transfer-encoding') ?? '');
+  const wasReset = Object(transfer.socket?.errored).code === 'ECONNRESET';
+  if (!isChunked && !(wasReset && headerOf(headers, 'content-length') === undefined)) return undefined;
   return Object.assign(new Error('other side closed'), { name: 'SocketError', code: 'UND_ERR_SOCKET' });
 }
 

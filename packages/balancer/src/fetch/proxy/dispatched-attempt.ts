@@ -53,6 +53,8 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, Receiver, BodySour
   /** Resolves `result`; `undefined` once that is done. */
   #settle: ((result: AttemptResult<Answer>) => void) | undefined;
   #answer: Answer | undefined;
+  /** Bytes of the body that are still to come; `NaN` without a `Content-Length`. */
+  #bytesLeft = Number.NaN;
   #hasStarted = false;
   #isOver = false;
 
@@ -117,6 +119,7 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, Receiver, BodySour
     if (status < 200) return;
     this.#timers?.statusReceived();
     this.#answer = { status, statusText: sendableText(statusText), headers, body: this.#body };
+    this.#bytesLeft = Number(headers['content-length']);
     // Some versions of undici fail on the `Content-Length` of a 304.
     if (isBodiless(this.#method, status)) this.ended('success');
     else if (!this.#awaitsFirstByte || this.#exchange.hasFailingStatus) this.#begin();
@@ -124,7 +127,9 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, Receiver, BodySour
 
   chunkReceived(chunk: Uint8Array): boolean {
     if (chunk.length > 0) this.#begin();
-    return this.#body.push(chunk);
+    this.#bytesLeft -= chunk.length;
+    // If undici is paused at the last byte, it fails the whole response when the server closes its idle connection.
+    return this.#body.push(chunk) || this.#bytesLeft === 0;
   }
 
   ended(end: ExchangeEnd, error?: unknown): void {

@@ -90,9 +90,15 @@ function upstreamOf(balanced: BalancedFetch): Upstream {
 }
 
 function passedOn({ status, statusText, headers, body }: Answer): Answer {
-  if (!hasUnknownCoding(headers)) return { status, statusText, headers: withoutHopByHop(headers), body };
-  body.cancel();
-  return ownAnswer(502);
+  if (hasUnknownCoding(headers)) {
+    body.cancel();
+    return ownAnswer(502);
+  }
+  const kept = withoutHopByHop(headers);
+  const disposition = kept['content-disposition'];
+  // After a `Content-Length`, Node's server refuses or changes the bytes above 127 in this header.
+  const ordered = disposition === undefined ? kept : { 'content-disposition': disposition, ...kept };
+  return { status, statusText, headers: ordered, body };
 }
 
 function answerToAbort({ reason }: AbortSignal): Answer {

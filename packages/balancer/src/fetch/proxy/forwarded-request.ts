@@ -78,6 +78,8 @@ const ownAndForwardingHeaders = new RegExp(
 );
 /** Matches a path that is not passed on as it is: a URL, or one with a dot segment or an unusual character. */
 const irregularPath = /^[^/]|^[^?]*(\\|\/(\.|%2e){1,2}([/?]|$))|[^!"$-~]/i;
+/** Matches a `..` that is a segment only for some servers: nginx decodes `%2F` first, and Tomcat drops what follows `;`. */
+const hiddenParent = /^[^?]*(\/|%2f|%5c)(\.|%2e){2}([/?;]|%2f|%5c|%3b|$)/i;
 
 /** @throws InvalidArgumentError that names the first option that is not valid. */
 export function checkProxyOptions(options: ProxyOptions): void {
@@ -99,11 +101,12 @@ export function checkProxyOptions(options: ProxyOptions): void {
   }
 }
 
-/** Returns path and query, without any host and without dot segments; `undefined` if the target is not valid. */
+/** Returns path and query, without any host and without dot segments; `undefined` if the target is not valid or not safe. */
 export function forwardedPath(target: string): string | undefined {
-  if (!irregularPath.test(target)) return target;
+  if (target === '*') return undefined;
   try {
-    return target === '*' ? undefined : readPath(target, undefined).path;
+    const path = irregularPath.test(target) ? readPath(target, undefined).path : target;
+    return hiddenParent.test(path) ? undefined : path;
   } catch {
     return undefined;
   }
