@@ -2,7 +2,14 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage, type ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cleanUp, reservePorts, Subprocess, waitFor } from '@synod/testing/internal/processes';
+import {
+  cleanUp,
+  needs,
+  reservePorts,
+  residentBytes,
+  Subprocess,
+  waitFor,
+} from '@synod/testing/internal/processes';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';
 import { proxyNode } from '../src/fetch/proxy/index.js';
@@ -35,8 +42,14 @@ interface Stream {
   readonly isComplete: boolean;
 }
 
+/**
+ * V8 frees used buffers when its young generation is full, or when they amount to 32 MB in Node 20 and 64 MB in Node 26.
+ * There, even a bare pipe of `node:http` grows by more than 50 MB, unless the young generation is small.
+ */
+const flags = process.versions.node.startsWith('20.') ? [] : ['--max-semi-space-size=1'];
+
 async function startProgram(program: string, ...args: string[]): Promise<Subprocess> {
-  const command = [process.execPath, '--expose-gc', '--input-type=module', '-e', program, ...args];
+  const command = [process.execPath, ...flags, '--input-type=module', '-e', program, ...args];
   const child = new Subprocess(command, { keepsInputOpen: true, cwd: new URL('..', import.meta.url) });
   await child.printed('ready');
   return child;
@@ -141,7 +154,6 @@ it('only streams that had begun on a failing backend fail, and a drain keeps its
   console.log(`${failed.length} of ${streams.length} streams failed`);
 });
 
-/** Prints the memory that it holds. Its resident size also depends on how much garbage the version of V8 tolerates. */
 const proxyProgram = `
   import { createServer } from 'node:http';
   import { pipeline } from 'node:stream/promises';
@@ -149,34 +161,37 @@ const proxyProgram = `
   import { proxy, proxyNode } from '@synod/balancer/proxy';
   const [form, port, url] = process.argv.slice(1);
   const upstream = balancedFetch([url]);
-  setInterval(() => {
-    gc();
-    const { heapUsed, external } = process.memoryUsage();
-    console.log('holds', heapUsed + external);
-  }, 250);
   createServer(async (request, response) => {
     if (form === 'proxyNode') await proxyNode(upstream, request, response);
     else await pipeline((await proxy(upstream, new Request('http://front' + request.url))).body, response);
   }).listen(port, '127.0.0.1', () => console.log('ready'));`;
 
-it.each(['proxyNode', 'proxy'])('%s holds less than 50 MB of 1 GB for a slow client', async (form) => {
-  const megabyte = Buffer.alloc(1e6);
-  const send = async (response: ServerResponse) => {
-    for (let left = 1000; left > 0; left--) if (!response.write(megabyte)) await once(response, 'drain');
-    response.end();
-  };
-  const url = await listen((_, response) => void send(response), untilTestEnds());
-  const port = await reservePorts();
-  const child = await startProgram(proxyProgram, form, `${port}`, url);
-  const [, before] = await child.printed(/holds (\d+)\n/);
-  const [response]: IncomingMessage[] = await once(get(`http://127.0.0.1:${port}/`), 'response');
-  let [bytes, pauses] = [0, 0];
-  for await (const chunk of response ?? []) {
-    bytes += chunk.length;
-    if (bytes >= pauses * 5e6) await sleep(pauses++ % 100 === 0 ? 1000 : 10);
-  }
-  const growth = Math.max(...(child.stdout.match(/\d+/g) ?? []).map(Number)) - Number(before);
-  console.log(`${form} grew by ${Math.round(growth / 1e6)} MB`);
-  expect(bytes).toBe(1e9);
-  expect(growth).toBeLessThan(50e6);
-});
+for (const form of ['proxyNode', 'proxy'])
+  it(...needs('Linux', `${form} passes 1 GB to a slow client with less than 50 MB of memory`), async () => {
+    const megabyte = Buffer.alloc(1e6);
+    const send = async (megabytes: number, response: ServerResponse) => {
+      for (let left = megabytes; left > 0; left--)
+        if (!response.write(megabyte)) await once(response, 'drain');
+      response.end();
+    };
+    const url = await listen(
+      ({ url: path }, response) => void send(Number(path?.slice(1)), response),
+      untilTestEnds(),
+    );
+    const port = await reservePorts();
+    const { pid } = await startProgram(proxyProgram, form, `${port}`, url);
+    // The first requests load and compile the HTTP client.
+    for (let count = 0; count < 3; count++) await ask(`http://127.0.0.1:${port}/1`);
+    const before = residentBytes(pid);
+    const [response]: IncomingMessage[] = await once(get(`http://127.0.0.1:${port}/1000`), 'response');
+    let [bytes, pauses, most] = [0, 0, 0];
+    for await (const chunk of response ?? []) {
+      bytes += chunk.length;
+      if (bytes < pauses * 5e6) continue;
+      await sleep(pauses++ % 100 === 0 ? 1000 : 10);
+      most = Math.max(most, residentBytes(pid) - before);
+    }
+    console.log(`${form} grew by ${Math.round(most / 1e6)} MB`);
+    expect(bytes).toBe(1e9);
+    expect(most).toBeLessThan(50e6);
+  });
