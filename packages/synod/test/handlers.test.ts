@@ -1,7 +1,7 @@
 /** What handlers may do, in `play`, `simulate` and a cluster. */
 import { randomUUID } from 'node:crypto';
 import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { type HandlerContext, type LogLine, machine, open, type Result } from '../src/index.js';
 import { openCluster, play, simulate } from '../src/testing.js';
 
@@ -56,6 +56,18 @@ it('a context can be spread', () => {
   expect(game.state.last).toEqual(
     expect.arrayContaining(['now number', 'after function', 'random function', 'log function']),
   );
+});
+
+it('the default log keeps the lines of a stack, and text can neither forge a line nor send escape codes', () => {
+  const print = vi.spyOn(console, 'log').mockImplementation(() => {});
+  onTestFinished(() => print.mockRestore());
+  const text = 'Error: no\n    at run\r\n1970-01-01T00:00:00.000Z pay: done\r\u001b[2K';
+  play(running((_, { log }) => log(text))).commands.run(undefined);
+  expect(print.mock.calls.flat()).toEqual([
+    expect.stringMatching(/^\S+Z run: Error: no$/),
+    '  |     at run',
+    '  | 1970-01-01T00:00:00.000Z pay: done \\u001b[2K',
+  ]);
 });
 
 it('a logger gets each line once, and may use the clock and fail', async () => {
