@@ -5,9 +5,14 @@ import { afterAll, expect, it } from 'vitest';
 
 afterAll(cleanUp);
 
-async function outcomesOf(name: string): Promise<unknown> {
+async function outcomesOf(name: string, heapMebibytes = 96): Promise<unknown> {
   const program = fileURLToPath(new URL(`support/${name}.mjs`, import.meta.url));
-  const command = [process.execPath, '--max-old-space-size=96', program, await temporaryDirectory('heap')];
+  const command = [
+    process.execPath,
+    `--max-old-space-size=${heapMebibytes}`,
+    program,
+    await temporaryDirectory('heap'),
+  ];
   return JSON.parse(await new Subprocess(command).result());
 }
 
@@ -22,6 +27,10 @@ it('a scan that would fill the heap is refused, and changes nothing', async () =
 it('the client of an embedded store refuses a flood of calls', async () => {
   const some = ['ok', 'OVERLOADED'];
   expect(await outcomesOf('small-heap-store')).toEqual({ fitting: ['ok'], puts: some, gets: some });
+});
+
+it('reads may take more than a quarter of a heap that has room', async () => {
+  expect(await outcomesOf('small-heap-reads', 256)).toEqual({ fitting: ['ok'], flood: ['ok', 'OVERLOADED'] });
 });
 
 it('oversized copies and floods of calls are refused', async () => {

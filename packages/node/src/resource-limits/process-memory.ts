@@ -124,6 +124,12 @@ export function isHeapNearlyFull(): boolean {
   return usedShare() >= 0.8;
 }
 
+/** Returns whether less than half of the usable heap is in use. Garbage counts as used. */
+export function hasSpareHeap(): boolean {
+  // Bun would walk its whole heap to answer.
+  return !('bun' in process.versions) && heapUsage().heapUsed < memoryShare(1 / 4, Number.POSITIVE_INFINITY);
+}
+
 /**
  * Forces a garbage collection. Restores V8's flag `--expose-gc` afterwards, so that the application's contexts and
  * workers do not get a global `gc`.
