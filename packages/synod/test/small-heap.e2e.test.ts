@@ -20,6 +20,8 @@ it('a scan that would fill the heap is refused, and changes nothing', async () =
   expect(await outcomesOf('small-heap-scan')).toEqual({
     watch: 'TOO_LARGE',
     handler: 'TOO_LARGE',
+    caughtByQuery: 'TOO_LARGE',
+    caughtByHandler: 'TOO_LARGE',
     part: 50_000,
   });
 });

@@ -28,7 +28,7 @@ export class CopyBudget implements CopyListener {
   readonly #subject: string;
   readonly #bytesMax: number;
   #bytes = 0;
-  #isHeapFull = false;
+  #scanError: CopyTooLargeError | undefined;
 
   /** @param subject - What is copied, for the error message. */
   constructor(subject: string, bytesMax = copyBytesMax) {
@@ -52,10 +52,15 @@ export class CopyBudget implements CopyListener {
    */
   checkDrafts(count: number): void {
     if (count < harmlessDrafts || count % draftsPerCheck !== 0) return;
-    this.#isHeapFull ||= isHeapNearlyFull();
-    if (!this.#isHeapFull) return;
-    throw new CopyTooLargeError(
-      `the heap is nearly full after one handler or query has visited ${count} objects of the state: visit fewer at a time, or raise --max-old-space-size`,
-    );
+    if (this.#scanError === undefined && isHeapNearlyFull())
+      this.#scanError = new CopyTooLargeError(
+        `the heap is nearly full after one handler or query has visited ${count} objects of the state: visit fewer at a time, or raise --max-old-space-size`,
+      );
+    this.checkScan();
+  }
+
+  /** @throws {@link CopyTooLargeError} if a draft was refused. Code that has caught that error has missed data. */
+  checkScan(): void {
+    if (this.#scanError !== undefined) throw this.#scanError;
   }
 }
