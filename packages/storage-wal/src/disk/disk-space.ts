@@ -1,4 +1,5 @@
 /** Converts the block counts of `statfs` to bytes. */
+import { parseObject } from '@synod/core/toolkit';
 
 /** The fields of `statfs` that describe the space. Only newer versions of Node.js report `frsize`. */
 export interface BlockCounts {
@@ -16,10 +17,11 @@ export interface BlockCounts {
  * Returns the free and the total space of a file system, in bytes. Blocks are counted in units of `frsize`. That
  * usually equals `bsize`, but on Docker Desktop's bind mounts it is 256 times smaller.
  */
-export function diskSpaceOf({ blocks, bavail, bsize, frsize }: BlockCounts): {
+export function diskSpaceOf(counts: BlockCounts): {
   readonly freeBytes: number;
   readonly totalBytes: number;
 } {
+  const { blocks, bavail, bsize, frsize } = parseObject(counts, 'counts');
   const blockBytes = frsize || bsize;
   return { freeBytes: bavail * blockBytes, totalBytes: blocks * blockBytes };
 }

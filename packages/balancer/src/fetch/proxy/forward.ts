@@ -11,7 +11,6 @@ import { dispatchSender, usableDispatcher } from './dispatched-attempt.js';
 import { sendWithFetch } from './fetched-attempt.js';
 import {
   type ClientRequest,
-  checkProxyOptions,
   type ForwardedRequest,
   forwardedBody,
   forwardedHeaders,
@@ -23,6 +22,7 @@ import { hasUnknownCoding, withoutHopByHop } from './hop-by-hop.js';
 /**
  * Sends a client's request to a server, with retries. A failure of the client or of the servers gives an answer too.
  *
+ * @param options - Options that have passed `checkProxyOptions`.
  * @throws InvalidArgumentError when an argument is not valid. Exceptions of the user's callbacks are passed on.
  */
 export async function forward(
@@ -31,7 +31,6 @@ export async function forward(
   options: ProxyOptions,
 ): Promise<Answer> {
   const upstream = upstreamOf(balanced);
-  checkProxyOptions(options);
   const key = Array.isArray(options.key)
     ? options.key.join(', ')
     : (options.key as string | null | undefined);

@@ -1,4 +1,5 @@
 /** The headers that concern only one connection, which a proxy must not pass on (RFC 9110 §7.6.1, §11.7). */
+import { parseObject } from '@synod/core/toolkit';
 
 const hopByHop = new Set([
   'connection',
@@ -19,7 +20,7 @@ const hopByHop = new Set([
  * @param headers - Headers of a request or response, with names in lower case, as Node.js gives them.
  */
 export function withoutHopByHop<Value>(headers: Readonly<Record<string, Value>>): Record<string, Value> {
-  const names = hopByHopNames(headers);
+  const names = hopByHopNames(parseObject(headers, 'headers'));
   const kept: Record<string, Value> = {};
   for (const name in headers)
     if (!names.has(name) && name !== '__proto__') kept[name] = headers[name] as Value;

@@ -8,7 +8,7 @@ import type { BodySink } from '../body-buffer.js';
 import { type Answer, ownAnswer } from './answer.js';
 import { readClientBody } from './client-body.js';
 import { forward } from './forward.js';
-import type { ClientRequest, ProxyOptions } from './forwarded-request.js';
+import { type ClientRequest, checkProxyOptions, type ProxyOptions } from './forwarded-request.js';
 
 /**
  * Forwards a request to one of the servers, and writes the response. Failures get the same statuses as with `proxy`. If
@@ -33,6 +33,7 @@ export async function proxyNode(
   response: ServerResponse,
   options: ProxyOptions = {},
 ): Promise<void> {
+  checkProxyOptions(options);
   if (typeof request?.socket?.once !== 'function' || typeof response?.writeHead !== 'function')
     throw new InvalidArgumentError(
       `request is ${describeValue(request)} and response is ${describeValue(response)}: they must be those of node:http, such as request.raw and reply.raw in Fastify`,

@@ -5,7 +5,12 @@ import type { BalancedFetch } from '../balanced-fetch.js';
 import { type Answer, isBodiless, linesOf, ownAnswer } from './answer.js';
 import { keptBytesMax, readClientBody } from './client-body.js';
 import { forward } from './forward.js';
-import type { ClientRequest, ForwardedBody, ProxyOptions } from './forwarded-request.js';
+import {
+  type ClientRequest,
+  checkProxyOptions,
+  type ForwardedBody,
+  type ProxyOptions,
+} from './forwarded-request.js';
 
 /**
  * Forwards a request to one of the servers, and returns the response as soon as it begins. If its body breaks later, the
@@ -28,6 +33,7 @@ export async function proxy(
   request: Request,
   options: ProxyOptions = {},
 ): Promise<Response> {
+  checkProxyOptions(options);
   const client = clientOf(request);
   const answer = await forward(upstream, client, options);
   // A `Response` cannot have such a status.
