@@ -1,14 +1,18 @@
 /** A server and its clients: authentication, calls in both directions, reconnection and closing. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { deferred } from '@synod/core/toolkit';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { createAuthority, issueCertificate } from '../src/certificates.js';
 import { createWebSocketClient } from '../src/client.js';
 import { createWebSocketServer, typedCalls } from '../src/index.js';
 import {
   callItem,
   createClient,
+  helloOf,
   messageOf,
   openRaw,
   startClient,
@@ -170,6 +174,45 @@ describe('reconnection', () => {
     for (const flow of proxy.flows('fromClient')) flow.onChunk = () => pongs++;
     await expect.poll(() => pongs).toBeGreaterThan(6);
     expect(events).toHaveLength(1);
+  });
+
+  async function connectWithTls(heartbeatMs: number) {
+    const authority = createAuthority({ name: 'test authority', days: 1 });
+    const keys = issueCertificate(authority, { dnsNames: ['hub'], ipAddresses: ['127.0.0.1'], days: 1 });
+    const server = createTlsServer(keys);
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const hub = await startServer({ listen: { server, path: '/calls' }, heartbeatMs });
+    const { port } = server.address() as AddressInfo;
+    const socket = new WebSocket(`wss://127.0.0.1:${port}/calls`, { ca: authority.cert });
+    onTestFinished(() => socket.terminate());
+    await once(socket, 'open');
+    socket.send(helloOf('ada'));
+    await once(socket, 'message');
+    return { hub, socket };
+  }
+
+  it('is not needed on an idle connection with TLS, where no write ends at once', async () => {
+    const { socket } = await connectWithTls(100);
+    let last: Uint8Array | undefined;
+    socket.on('message', (message: Buffer) => (last = new Uint8Array(message)));
+    await expect.poll(() => last).toEqual(messageOf({ type: 'beat' }));
+  });
+
+  it('is not needed after a download that a ping has followed, however rare heartbeats are', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { hub, socket } = await connectWithTls(60_000);
+    vi.advanceTimersByTime(59_000);
+    socket.pause();
+    socket.send(messageOf(callItem(1, 'bytes', 16_000_000)));
+    while (hub.counts.made === 0) await new Promise(setImmediate);
+    vi.advanceTimersByTime(1000);
+    socket.resume();
+    await once(socket, 'ping');
+    await new Promise(setImmediate);
+    vi.advanceTimersByTime(59_000);
+    expect(hub.downs()).toEqual([]);
   });
 
   it('is not needed during a long download, because pings are queued behind the answers', async () => {

@@ -110,7 +110,7 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
     this.isEnded = true;
     this.#partialBytes = 0;
     this.#stopHeartbeat?.();
-    clearTimeout(this.#unreadTimer);
+    this.#stopUnreadTimer();
     const text = printable(reason);
     if (code === undefined) this.#socket.terminate();
     else this.#socket.close(code, text.replace(/[^ -~]/g, '?').slice(0, closeReasonBytesMax));
@@ -121,8 +121,7 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
 
   send(message: Uint8Array, onWritten: () => void): void {
     this.#socket.send(message, () => {
-      clearTimeout(this.#unreadTimer);
-      this.#unreadTimer = undefined;
+      this.#stopUnreadTimer();
       onWritten();
       if (this.link?.isFull === false) this.#excessBytes = 0;
       this.#watchQueue();
@@ -146,9 +145,12 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
 
   /** A browser answers a ping even while its page is frozen, but does not show it to the page. So the page gets a beat. */
   beat(): void {
-    // Also behind queued answers: a client that only downloads sends nothing but pongs.
-    this.#socket.ping();
+    // Check this first: with TLS, the ping itself counts as buffered.
     if (this.#socket.bufferedAmount === 0) this.link?.push({ type: 'beat' }, 'bounded');
+    // Also behind queued answers: a client that only downloads sends nothing but pongs.
+    this.#socket.ping(undefined, undefined, () => {
+      if (this.#socket.bufferedAmount === 0) this.#stopUnreadTimer();
+    });
   }
 
   onSilence(): void {
@@ -165,6 +167,11 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
         unreadMsMax,
       );
     budget.update(this);
+  }
+
+  #stopUnreadTimer(): void {
+    clearTimeout(this.#unreadTimer);
+    this.#unreadTimer = undefined;
   }
 
   /** Counts what `ws` buffers: a client can begin a long message and never finish it. */
