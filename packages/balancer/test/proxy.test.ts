@@ -3,7 +3,7 @@ import * as http from 'node:http';
 import { connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type BalancedFetchOptions, balancedFetch } from '../src/fetch/index.js';
 import { type ProxyOptions, proxy, proxyNode } from '../src/fetch/proxy/index.js';
 import { EndpointHealth } from '../src/index.js';
@@ -291,6 +291,24 @@ it('proxy keeps a whole body for a slow client if the server closes its idle con
   const response = await proxy(upstream, new Request('http://front/'));
   await expect.poll(() => upstream.balancer.status()[0]?.inFlight).toBe(0);
   expect((await response.arrayBuffer()).byteLength).toBe(body.length);
+});
+
+it('proxy frees the server of a client that reads nothing for a minute, but not of a slow one', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const cancel = vi.fn();
+  const endless = new ReadableStream({ pull: (stream) => stream.enqueue(new Uint8Array(1024)), cancel });
+  const upstream = balancedFetch([a.url], { fetch: async () => new Response(endless) });
+  const reader = (await proxy(upstream, new Request('http://front/'))).body?.getReader();
+  for (let reads = 0; reads < 3; reads++) {
+    await vi.advanceTimersByTimeAsync(59_000);
+    await reader?.read();
+  }
+  expect(cancel).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(61_000);
+  expect(cancel).toHaveBeenCalled();
+  expect(upstream.balancer.status()[0]?.inFlight).toBe(0);
+  await expect(reader?.read()).rejects.toThrow('read nothing');
 });
 
 it.each([

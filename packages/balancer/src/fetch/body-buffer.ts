@@ -27,6 +27,8 @@ const bufferedBytesMax = 256 * 1024;
 export class BodyBuffer {
   readonly #source: BodySource;
   readonly #idle: IdleTimer | undefined;
+  /** Limits how long the paused source waits for the reader. */
+  #unread: IdleTimer | undefined;
   readonly #chunks: Uint8Array[] = [];
   #bytes = 0;
   #isPaused = false;
@@ -57,7 +59,17 @@ export class BodyBuffer {
     this.#idle?.pause();
     this.#deliver();
     this.#isPaused = this.#bytes >= bufferedBytesMax;
+    this.#awaitReader();
     return !this.#isPaused;
+  }
+
+  /** Cancels the body if the source is paused, and the reader takes nothing for this long. */
+  limitUnread(timeoutMs: number): void {
+    if (!this.isOpen) return;
+    this.#unread = new IdleTimer(timeoutMs, () =>
+      this.cancel(new DOMException(`the client has read nothing for ${timeoutMs} ms`, 'AbortError')),
+    );
+    this.#awaitReader();
   }
 
   /** Ends the body, which is complete. */
@@ -78,8 +90,10 @@ export class BodyBuffer {
   /** Passes parts to a sink until it wants no more, or the body has ended. */
   flow(sink: BodySink): void {
     this.#sink = sink;
+    this.#unread?.pause();
     this.#deliver();
-    if (!this.#isPaused || !this.isOpen || this.#bytes > 0) return;
+    if (!this.#isPaused || !this.isOpen) return;
+    if (this.#bytes > 0) return this.#awaitReader();
     this.#isPaused = false;
     this.#source.resume();
   }
@@ -109,11 +123,16 @@ export class BodyBuffer {
     return stream;
   }
 
+  #awaitReader(): void {
+    if (this.#isPaused && this.isOpen) this.#unread?.start();
+  }
+
   #close(state: 'complete' | 'broken', error: unknown): void {
     if (!this.isOpen) return;
     this.#state = state;
     this.#error = error;
     this.#idle?.stop();
+    this.#unread?.stop();
     this.#deliver();
   }
 

@@ -19,6 +19,9 @@ import {
 } from './forwarded-request.js';
 import { hasUnknownCoding, withoutHopByHop } from './hop-by-hop.js';
 
+/** A client that stops reading must not hold its server's place, and so a drain, for ever. nginx waits as long. */
+const unreadMsMax = 60_000;
+
 /**
  * Sends a client's request to a server, with retries. A failure of the client or of the servers gives an answer too.
  *
@@ -93,6 +96,7 @@ function passedOn({ status, statusText, headers, body }: Answer): Answer {
     body.cancel();
     return ownAnswer(502);
   }
+  body.limitUnread(unreadMsMax);
   const kept = withoutHopByHop(headers);
   const disposition = kept['content-disposition'];
   // After a `Content-Length`, Node's server refuses or changes the bytes above 127 in this header.
