@@ -89,6 +89,24 @@ describe.each(engineNames)('with %s', (engine) => {
     expect(nodes.failures.get('a')).toBe('RECOVERY_REFUSED');
   });
 
+  it('a copy that a move has left behind stops nobody, although their peers have its address', async () => {
+    const nodes = new AddressedNodes(engine);
+    const moved = 'ws://a:7001';
+    for (const id of three) nodes.launch(id, 'peers', three);
+    await nodes.write('a');
+    nodes.crash('a');
+    nodes.launch('a', 'join', ['b'], { addresses: { a: { peer: moved } } });
+    await nodes.write('a');
+    await nodes.pass(3000);
+    await recover(nodes, 'a');
+    nodes.reaches = (_, to) => to !== 'a';
+    nodes.launch('a', 'none', []);
+    await nodes.write('a');
+    nodes.closedAddresses.add(moved);
+    nodes.reaches = () => true;
+    await expectServing(nodes, ['b', 'c']);
+  });
+
   it('a removed node that is recovered stops nobody, although the peers of the others list it', async () => {
     const nodes = await found();
     await nodes.ended(nodes.node('b').members.remove('a'));
