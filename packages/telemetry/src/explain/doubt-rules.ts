@@ -1,10 +1,11 @@
 /** Reports nodes that refuse to go on because they doubt their state, or because a second cluster could arise. */
-import type { Report, Symptom } from './cluster-view.js';
+import type { NodeStatusDocument } from '../documents/status-documents.js';
+import type { Symptom } from './cluster-view.js';
 
 type Remedy = readonly [severity: Symptom['severity'], effect: string, next: string];
 
 /** Returns the remedies for such problems in the status of a node, by code. */
-export function doubtRemedies({ id, addresses }: Report): Readonly<Record<string, Remedy>> {
+export function doubtRemedies({ id, addresses }: NodeStatusDocument): Readonly<Record<string, Remedy>> {
   const keep = addresses.client === '' ? 'call keepState()' : 'run "synod resync --keep --endpoint URL"';
   return {
     STATE_DISPUTED: [
