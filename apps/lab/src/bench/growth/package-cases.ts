@@ -179,7 +179,8 @@ const balancer: readonly GrowthCase[] = [
 async function connectCalls() {
   const port = await reservePorts(2);
   const peers = { a: `ws://127.0.0.1:${port}`, b: `ws://127.0.0.1:${port + 1}` };
-  const [a, b] = [createWebSocketTransport({ id: 'a', peers }), createWebSocketTransport({ id: 'b', peers })];
+  const a = createWebSocketTransport({ id: 'a', peers });
+  const b = createWebSocketTransport({ id: 'b', peers });
   const methods = { echo: (value: unknown) => value };
   typedCalls(b, methods);
   const call = typedCalls(a, methods);
