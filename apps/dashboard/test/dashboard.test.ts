@@ -114,6 +114,7 @@ describe('the page', () => {
       code: 'DISK_FULL',
       nodes: ['n1'],
       sinceMs: 1000,
+      headline: 'It is full.',
       cause: 'It is full.',
       effect: 'It stores nothing.',
       next: 'df -h',
@@ -475,12 +476,13 @@ describe('faults', () => {
   });
 
   it('that are past leave the banner green and the cards unmarked, and a headline quotes no error', async () => {
-    const cause = 'Requests have failed repeatedly on n1. The last error: ECONNRESET.';
-    const findings = [{ code: 'REQUESTS_FAIL', nodes: ['n1'], isPast: true, cause }];
+    const headline = 'Requests have failed repeatedly on n1.';
+    const cause = `${headline} The last error: ECONNRESET.`;
+    const findings = [{ code: 'REQUESTS_FAIL', nodes: ['n1'], isPast: true, headline, cause }];
     gateway.diagnosis = { verdict: 'recovered', findings };
     const page = await open();
-    const headline = await page.locator('.verdict.tone-good [data-finding] summary').textContent();
-    expect(headline?.trim()).toBe('earlier Requests have failed repeatedly on n1.');
+    const shown = await page.locator('.verdict.tone-good [data-finding] summary').textContent();
+    expect(shown?.trim()).toBe('earlier Requests have failed repeatedly on n1.');
     expect(await card(page, 'n1').locator('.badge').count()).toBe(0);
   });
 

@@ -15,8 +15,8 @@ import type { ExchangeSettings } from '../calls/exchange-settings.js';
 import type { TransportEvent } from '../events.js';
 import { parseLinkLimits } from '../link/link-limits.js';
 import { linkSocketOptions } from '../link/node-link.js';
-import type { ListenerSettings } from '../listener/listener.js';
 import { defaultHandshakeRateLimits, type HandshakeRateLimits } from '../listener/listener-limits.js';
+import type { ListenerSettings } from '../listener/listener-settings.js';
 import { type ListenOptions, parseListen, type SharedServerOptions } from '../options.js';
 
 /** What a server knows about a client. Add any properties that your handlers need. */
