@@ -33,6 +33,8 @@ interface Fixture {
 
 const folder = fileURLToPath(new URL('golden/releases', import.meta.url));
 const recorded = process.env.SYNOD_RECORD_RELEASE;
+/** Its nodes speak version 1 of the transport's protocol, so only its files can be read. */
+const firstProtocolRelease = '0.1';
 const engines = ['raft', 'paxos'] as const;
 /** The log contains these addresses. No other test uses this host. */
 const host = '127.77.0.1';
@@ -46,18 +48,14 @@ const records = fileURLToPath(new URL('released-records.mjs', import.meta.url));
 afterEach(cleanUp);
 
 describe.each(recorded ? [] : readdirSync(folder))('release %s', (release) => {
-  test.for(engines)('a store with %s reads its snapshot, its log and its messages', async (engine) => {
+  const connectable = release === firstProtocolRelease ? [] : engines;
+  test.for(connectable)('a store with %s reads its snapshot, its log and its messages', async (engine) => {
     const { directory, fixture } = await unpack(path.join(folder, release, `store-${engine}.json.gz`));
     const { snapshot } = (await useWalDirectory(directory, readWal)).state;
     expect(snapshot?.membership.assignments?.map(({ id }) => id)).toEqual(['n1', 'n2']);
     const { node, url, peerPort } = await startNode('n2', engine, directory);
     await node.printed('"started"');
-    const socket = net.connect(peerPort, '127.0.0.1').on('error', () => {});
-    // The upgrade request and the hello each need an answer before the connection goes on.
-    for (const [at, chunk] of (fixture.sent ?? []).entries()) {
-      socket.write(Buffer.from(chunk, 'base64'));
-      if (at < 2) await once(socket, 'data');
-    }
+    const socket = await replay(fixture.sent ?? [], peerPort);
     const keys = Array.from({ length: stored + sent }, (_, at) => ({ ...entry(at), modRevision: at + 2 }));
     await expect.poll(() => fetchJson(`${url}/v1/status`)).toMatchObject({ keyValue: { keys: keys.length } });
     expect(await fetchJson(`${url}/v1/kv?consistency=stale`)).toMatchObject({ keys });
@@ -76,6 +74,31 @@ describe.each(recorded ? [] : readdirSync(folder))('release %s', (release) => {
     expect(await runRecords(directory, engine, 'print')).toBe(fixture.printed);
   });
 });
+
+test.for(recorded ? [] : engines)(
+  'a store of the first protocol with %s opens, and refuses its leader',
+  async (engine) => {
+    const { directory, fixture } = await unpack(
+      path.join(folder, firstProtocolRelease, `store-${engine}.json.gz`),
+    );
+    const { snapshot } = (await useWalDirectory(directory, readWal)).state;
+    expect(snapshot?.membership.assignments?.map(({ id }) => id)).toEqual(['n1', 'n2']);
+    const { node, peerPort } = await startNode('n2', engine, directory);
+    await node.printed('"started"');
+    const [upgrade = '', hello = ''] = fixture.sent ?? [];
+    const socket = await replay([upgrade], peerPort);
+    socket.write(Buffer.from(hello, 'base64'));
+    expect(String(await once(socket, 'data'))).toContain('n1 supports 1 to 1: upgrade the older one');
+    socket.destroy();
+    await node.stop();
+
+    // Without its leader, the node applies the end of its log only as the sole member.
+    expect((await runSynod(['recover-quorum', '--data', directory, '--yes'])).code).toBe(0);
+    const { url } = await startNode('n2', engine, directory, 400);
+    const keys = Array.from({ length: stored }, (_, at) => ({ ...entry(at), modRevision: at + 2 }));
+    await expect.poll(() => fetchJson(`${url}/v1/kv`)).toMatchObject({ keys });
+  },
+);
 
 describe.runIf(recorded)('records (needs SYNOD_RECORD_RELEASE with the name of a new release)', () => {
   test.for(engines)('a store with %s', async (engine) => {
@@ -133,6 +156,17 @@ describe.runIf(recorded)('records (needs SYNOD_RECORD_RELEASE with the name of a
   });
 });
 
+/** Sends recorded bytes to a peer port. */
+async function replay(chunks: readonly string[], port: number): Promise<net.Socket> {
+  const socket = net.connect(port, '127.0.0.1').on('error', () => {});
+  // The upgrade request and the hello each need an answer before the connection goes on.
+  for (const [at, chunk] of chunks.entries()) {
+    socket.write(Buffer.from(chunk, 'base64'));
+    if (at < 2) await once(socket, 'data');
+  }
+  return socket;
+}
+
 async function runRecords(directory: string, engine: string, mode: 'write' | 'print'): Promise<string> {
   return await runCommand(process.execPath, records, directory, engine, `${await reservePorts(1)}`, mode);
 }
@@ -141,15 +175,17 @@ function entry(number: number) {
   return { key: `key-${String(number).padStart(2, '0')}`, value: `value ${number}` };
 }
 
-/** Starts one of two nodes. Only n1 can time out, so it leads. */
-async function startNode(id: 'n1' | 'n2', engine: string, directory: string) {
+/** Starts one of two nodes. By default only n1 can time out, so it leads. */
+async function startNode(id: 'n1' | 'n2', engine: string, directory: string, electionTimeoutMs = 500_000) {
   const port = await reservePorts(2);
   const node = new Program([
     ...['node', '--id', id, '--cluster', 'fixture', '--engine', engine, '--data', directory],
     ...['--peers', `n1=ws://${host}:${leaderPort},n2=ws://${host}:${tapPort}`, '--snapshot-entries', '6'],
     // A recorded handshake cannot prove a secret.
     ...['--client-listen', `127.0.0.1:${port}`, '--insecure-allow-any-peer'],
-    ...(id === 'n2' ? ['--listen', `127.0.0.1:${port + 1}`, '--election-timeout-ms', '500000'] : []),
+    ...(id === 'n2'
+      ? ['--listen', `127.0.0.1:${port + 1}`, '--election-timeout-ms', `${electionTimeoutMs}`]
+      : []),
   ]);
   return { node, url: `http://127.0.0.1:${port}`, peerPort: port + 1 };
 }
