@@ -261,7 +261,9 @@ export class ServedCall implements IncomingCall {
     if (this.aborted) return false;
     const mayContinue = await new Promise<boolean>((resolve) => {
       // Credit must not end a wait for room: each new wait would add a listener to the same promise.
-      this.#wake = (hasCredit) => (hasCredit && room) || resolve(hasCredit);
+      this.#wake = (hasCredit) => {
+        if (!hasCredit || !room) resolve(hasCredit);
+      };
       void room?.then(resolve);
     });
     return mayContinue && !this.aborted;
