@@ -64,11 +64,19 @@ describe('storage conformance: the log in a real directory', () => {
     return {
       async open() {
         storage = await openWal({ fileSystem: nodeFileSystem(folder()), incarnation });
+        const ownStart = start;
+        const save = storage.save.bind(storage);
+        // A killed process acknowledges nothing more, and the copy may lack what is written meanwhile.
+        storage.save = (write) =>
+          save(write).then(() => {
+            if (start !== ownStart) throw new Error('the process has crashed');
+          });
         return storage;
       },
       async crash() {
-        await cp(folder(), join(root, `${start + 1}`), { recursive: true });
+        const crashed = folder();
         start++;
+        await cp(crashed, folder(), { recursive: true });
         await storage?.close();
       },
     };
