@@ -4,10 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { dirname } from 'node:path/posix';
 import type { FileSystem } from '@synod/core';
+import { deferred } from '@synod/core/toolkit';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { lockDirectory } from '../src/disk/directory-lock.js';
 import { fencePreviousOwner } from '../src/disk/takeover.js';
-import { nodeFileSystem, openWal, openWalDirectory } from '../src/index.js';
+import { nodeFileSystem, openWal, openWalDirectory, useWalDirectory, type WalStorage } from '../src/index.js';
 import { entryOf, storeSnapshot, writeOf } from './test-storage.js';
 
 let directory = '';
@@ -107,19 +108,51 @@ it('the log is fenced if its folder is a link to another disk', async () => {
   expect(await storedEntries()).toEqual([entryOf(1)]);
 });
 
-it.skipIf(process.platform === 'win32')(
-  'a batch that the owner saves during the takeover is kept',
-  async () => {
-    const owner = await openAsOwner();
-    const real = nodeFileSystem(directory);
-    const rename = async (from: string, to: string) => {
-      if (to === segment) await owner.save(writeOf([entryOf(2)]));
+/** Returns a file system in which the owner saves entry 2 at the last moment at which it would acknowledge it. */
+function withLateSave(owner: WalStorage): FileSystem {
+  const real = nodeFileSystem(directory);
+  let saved: Promise<void> | undefined;
+  return {
+    ...real,
+    async rename(from, to) {
+      if (from === segment || to === segment) saved ??= owner.save(writeOf([entryOf(2)]));
+      await saved;
       await real.rename(from, to);
-    };
-    await fencePreviousOwner({ ...real, rename }, 'silent');
-    expect(await storedEntries()).toEqual([entryOf(1), entryOf(2)]);
-  },
-);
+    },
+  };
+}
+
+it('a batch that the owner saves during the takeover is kept', async () => {
+  await fencePreviousOwner(withLateSave(await openAsOwner()), 'silent');
+  expect(await storedEntries()).toEqual([entryOf(1), entryOf(2)]);
+});
+
+it.each([
+  ['before', (from: string) => from === segment],
+  ['after', () => false],
+])('that batch is kept if the successor crashes %s the copy has its name', async (_, isLastStep) => {
+  const running = withLateSave(await openAsOwner());
+  const crashed = deferred<void>();
+  const fileSystem: FileSystem = {
+    ...running,
+    async rename(from, to) {
+      await running.rename(from, to);
+      if (to !== segment && !isLastStep(from)) return;
+      crashed.resolve();
+      await new Promise(() => undefined);
+    },
+  };
+  void fencePreviousOwner(fileSystem, 'silent');
+  await crashed.promise;
+  expect(await useWalDirectory(directory, (files) => files.list('wal'))).toEqual(['00000001.log']);
+  expect(await storedEntries()).toEqual([entryOf(1), entryOf(2)]);
+});
+
+it('a node starts after a crash that has left the last segment aside', async () => {
+  await openAsOwner();
+  await nodeFileSystem(directory).rename(segment, `${segment}.aside`);
+  expect(await storedEntries()).toEqual([entryOf(1)]);
+});
 
 it.each([
   ['the reserve makes room for the copy', true],
@@ -143,27 +176,27 @@ it.each([
   expect(await real.list('wal')).toEqual(['00000001.log']);
 });
 
-it.skipIf(process.platform === 'win32')(
-  'a batch that the owner saves during the takeover is kept if it needs the reserve',
-  async () => {
-    const owner = await openAsOwner();
-    const real = nodeFileSystem(directory);
-    const fileSystem: FileSystem = {
-      ...real,
-      async rename(from, to) {
-        if (to === segment) await owner.save(writeOf([entryOf(2)]));
-        await real.rename(from, to);
-      },
-      async open(path, mode) {
-        const file = await real.open(path, mode);
-        if (path !== segment || !(await real.list('.')).includes('reserve')) return file;
-        return Object.assign(file, { write: () => Promise.reject(diskFull) });
-      },
-    };
-    await fencePreviousOwner(fileSystem, 'silent');
-    expect(await storedEntries()).toEqual([entryOf(1), entryOf(2)]);
-  },
-);
+it.each([
+  ['it needs the reserve', true],
+  ['the disk stays full', false],
+])('a batch that the owner saves during the takeover is kept if %s', async (_, reserveHelps) => {
+  const running = withLateSave(await openAsOwner());
+  let isSaved = false;
+  const fileSystem: FileSystem = {
+    ...running,
+    async rename(from, to) {
+      isSaved ||= from === segment || to === segment;
+      await running.rename(from, to);
+    },
+    async open(path, mode) {
+      const file = await running.open(path, mode);
+      const isFull = isSaved && (!reserveHelps || (await running.list('.')).includes('reserve'));
+      return isFull ? Object.assign(file, { write: () => Promise.reject(diskFull) }) : file;
+    },
+  };
+  await fencePreviousOwner(fileSystem, 'silent');
+  expect(await storedEntries()).toEqual([entryOf(1), entryOf(2)]);
+});
 
 it('a log that was closed is not copied', async () => {
   await storedEntries();

@@ -3,22 +3,31 @@
  *
  * An owner on another machine may only be paused, and then still has the last segment and `log-end` open for writing.
  * Replacing both with copies fences it: its writes go to files without a name, and it acknowledges none of them,
- * because it checks the segment's inode after each sync.
+ * because it checks the segment's name and inode after each sync. The segment loses its name before it is copied, so
+ * the copy has every batch that the owner has acknowledged.
  */
 import { open, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type FileHandle, type FileSystem, isSynodError } from '@synod/core';
 import { hasCode, isOutOfSpace, missingFileCodes } from '../errors.js';
-import { directoryOf, rootDirectory, temporarySuffix, withFile } from '../files/file-operations.js';
+import {
+  directoryOf,
+  listIfExists,
+  rootDirectory,
+  temporarySuffix,
+  withFile,
+} from '../files/file-operations.js';
 import { reservePath } from '../files/reserve.js';
 import { logEndPath, readLogEnd } from '../log/log-end.js';
 import { listSegments } from '../log/recovery.js';
-import { segmentPath } from '../log/segment.js';
+import { segmentPath, walDirectory } from '../log/segment.js';
 import { readIdentity } from '../open-wal.js';
 import type { DirectoryLock } from './directory-lock.js';
 import { threadPool } from './disk.js';
 
 const chunkBytes = 1 << 20;
+/** Ends the name of the last segment while it is copied. */
+const asideSuffix = '.aside';
 
 /**
  * Fences the previous owner of the log, unless it is known to have ended. A disk that has no room for the copies even
@@ -28,15 +37,37 @@ export async function fencePreviousOwner(
   fileSystem: FileSystem,
   previousOwner: DirectoryLock['previousOwner'],
 ): Promise<void> {
+  await restoreLastSegment(fileSystem);
   if (previousOwner === 'ended') return;
   const last = (await listSegments(fileSystem)).at(-1);
   const names = await fileSystem.list(rootDirectory);
   if (last === undefined || (previousOwner === 'none' && !(await wasLeftOpen(fileSystem, names)))) return;
   // `log-end` comes first, so that it never counts a batch that the copy of the segment lacks.
-  for (const path of [...names.filter((name) => name === logEndPath), segmentPath(last)])
-    await withReserve(fileSystem, () => replaceWithCopy(fileSystem, path)).catch((error: unknown) => {
-      if (!isOutOfSpace(error)) throw error;
-    });
+  if (names.includes(logEndPath))
+    await ifThereIsRoom(fileSystem, () => copyFile(fileSystem, logEndPath, logEndPath));
+  await ifThereIsRoom(fileSystem, () => replaceSegment(fileSystem, segmentPath(last)));
+}
+
+async function replaceSegment(fileSystem: FileSystem, path: string): Promise<void> {
+  await fileSystem.rename(path, path + asideSuffix);
+  try {
+    await copyFile(fileSystem, path + asideSuffix, path);
+  } finally {
+    await restoreLastSegment(fileSystem);
+  }
+}
+
+/** Deletes a segment that was put aside if its copy is complete, and otherwise gives it its name back. */
+export async function restoreLastSegment(fileSystem: FileSystem): Promise<void> {
+  const names = await listIfExists(fileSystem, walDirectory);
+  for (const name of names.filter((name) => name.endsWith(`.log${asideSuffix}`))) {
+    const original = name.slice(0, -asideSuffix.length);
+    // Without this sync, a power cut could keep the deletion, and lose the name of the copy.
+    await fileSystem.syncDirectory(walDirectory);
+    if (names.includes(original)) await fileSystem.remove(`${walDirectory}/${name}`);
+    else await fileSystem.rename(`${walDirectory}/${name}`, `${walDirectory}/${original}`);
+    await fileSystem.syncDirectory(walDirectory);
+  }
 }
 
 /**
@@ -72,51 +103,39 @@ async function wasLeftOpen(fileSystem: FileSystem, names: readonly string[]): Pr
   }
 }
 
-/** If the disk is full, releases the reserve and calls `write` once more. */
-async function withReserve(fileSystem: FileSystem, write: () => Promise<void>): Promise<void> {
+/** If the disk is full, releases the reserve and calls `write` once more. Gives up if it is still full. */
+async function ifThereIsRoom(fileSystem: FileSystem, write: () => Promise<void>): Promise<void> {
   try {
     await write();
   } catch (error) {
     if (!isOutOfSpace(error)) throw error;
     await fileSystem.remove(reservePath);
-    await write();
+    await write().catch((again: unknown) => {
+      if (!isOutOfSpace(again)) throw again;
+    });
   }
 }
 
-async function replaceWithCopy(fileSystem: FileSystem, path: string): Promise<void> {
+/** Durably writes a new file with the content of `from`, and then names it `to`. */
+async function copyFile(fileSystem: FileSystem, from: string, to: string): Promise<void> {
   // The copy lies beside the original, because the folder of the log may be on another disk.
-  const copyPath = `${directoryOf(path)}/copy${temporarySuffix}`;
-  const copyFrom = (original: FileHandle) =>
-    withFile(fileSystem, copyPath, 'create', (copy) => makeEqual(copy, original));
+  const copyPath = `${directoryOf(to)}/copy${temporarySuffix}`;
   try {
     await fileSystem.remove(copyPath);
-    if (process.platform === 'win32') {
-      // Windows replaces no file that is open, so the rename fails for as long as the owner could write.
-      await withFile(fileSystem, path, 'existing', copyFrom);
-      await fileSystem.rename(copyPath, path);
-    } else
-      await withFile(fileSystem, path, 'existing', async (original) => {
-        await copyFrom(original);
-        await fileSystem.rename(copyPath, path);
-        // The owner may have continued, and acknowledged batches until the rename. They are lost once `original` is closed.
-        const catchUp = () => withFile(fileSystem, path, 'existing', (copy) => makeEqual(copy, original));
-        if (path !== logEndPath) await withReserve(fileSystem, catchUp);
-      });
-    await fileSystem.syncDirectory(directoryOf(path));
+    await withFile(fileSystem, from, 'existing', (original) =>
+      withFile(fileSystem, copyPath, 'create', (copy) => copyContent(original, copy)),
+    );
+    await fileSystem.rename(copyPath, to);
+    await fileSystem.syncDirectory(directoryOf(to));
   } catch (error) {
     await fileSystem.remove(copyPath).catch(() => undefined);
     throw error;
   }
 }
 
-/** Durably writes the chunks in which `copy` differs from `original`. */
-async function makeEqual(copy: FileHandle, original: FileHandle): Promise<void> {
+async function copyContent(original: FileHandle, copy: FileHandle): Promise<void> {
   const length = await original.size();
-  if ((await copy.size()) > length) await copy.truncate(length);
-  for (let position = 0; position < length; position += chunkBytes) {
-    const count = Math.min(chunkBytes, length - position);
-    const bytes = await original.read(position, count);
-    if (Buffer.compare(bytes, await copy.read(position, count)) !== 0) await copy.write([bytes], position);
-  }
+  for (let position = 0; position < length; position += chunkBytes)
+    await copy.write([await original.read(position, Math.min(chunkBytes, length - position))], position);
   await copy.dataSync();
 }
