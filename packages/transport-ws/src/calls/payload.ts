@@ -1,5 +1,5 @@
 /** The data of a call, an answer or an item of a stream, on its way to the send queue. */
-import type { ByteWriter } from '@synod/core';
+import { ByteWriter } from '@synod/core';
 
 /** Bytes, or their parts in order. The parts may be the user's own arrays, so that those are copied only once. */
 export type Payload = Uint8Array | readonly Uint8Array[];
@@ -20,13 +20,9 @@ export function writePayload(writer: ByteWriter, payload: Payload): void {
 
 /** Returns a copy of a payload, in one array. */
 export function copyPayload(payload: Payload): Uint8Array<ArrayBuffer> {
-  const copy = new Uint8Array(payloadBytes(payload));
-  let offset = 0;
-  for (const part of ArrayBuffer.isView(payload) ? [payload] : payload) {
-    copy.set(part, offset);
-    offset += part.length;
-  }
-  return copy;
+  const writer = new ByteWriter(payloadBytes(payload));
+  writePayload(writer, payload);
+  return writer.view();
 }
 
 /** Below this length, a copy is too cheap to be worth avoiding. */
