@@ -1,7 +1,7 @@
 /**
- * A founder that restarts on an empty disk founds a new cluster if all nodes that its options list are empty too. That
- * is harmless as long as these are as many as a majority of the voters, whose loss no cluster survives. A cluster that
- * grows through `members.promote` can outgrow the list, so the leader first asks the founders for theirs.
+ * A founder that restarts on an empty disk founds a new cluster if all nodes that its options list are empty too. If
+ * the list has at least a majority of the voters, the data is lost by then anyway. But a cluster that grows through
+ * `members.promote` can outgrow the list, so the leader first asks the founders for their lists.
  */
 import { type Membership, majority, type NodeId, votersOf } from '@synod/core';
 import type { InternalNodeOptions } from '../node-options.js';
