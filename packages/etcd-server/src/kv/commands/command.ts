@@ -11,6 +11,7 @@ import { type ByteSource, writeLease } from '../key-value.js';
 import {
   commandFormat,
   commandKinds,
+  commandOf,
   compareFlags,
   compareResults,
   compareTargets,
@@ -55,7 +56,7 @@ export function encodeTransaction(transaction: Transaction): Bytes {
   shared.u8(commandFormat);
   shared.u8(commandKinds.transaction);
   writeTransaction(shared, transaction, 1);
-  return shared.copy();
+  return commandOf(shared);
 }
 
 function writeTransaction(writer: ByteWriter, transaction: Transaction, depth: number): void {
