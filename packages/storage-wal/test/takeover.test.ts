@@ -1,4 +1,5 @@
 /** Opening files that another process or program has written. */
+import { existsSync } from 'node:fs';
 import { mkdtemp, open, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -197,6 +198,58 @@ it.each([
   await fencePreviousOwner(fileSystem, 'silent');
   expect(await storedEntries()).toEqual([entryOf(1), entryOf(2)]);
 });
+
+/** Returns a file system on which the segment gets its name back only if `hasRoom`, as on a disk that copies on write. */
+function withCostlyRename(hasRoom: () => Promise<boolean>): FileSystem {
+  const real = nodeFileSystem(directory);
+  return {
+    ...real,
+    open: (path, mode) => (mode === 'create' ? Promise.reject(diskFull) : real.open(path, mode)),
+    async rename(from, to) {
+      if (to === segment && !(await hasRoom())) throw diskFull;
+      await real.rename(from, to);
+    },
+  };
+}
+
+it('the start fails if a full disk keeps the last segment aside, so that the log is not taken for damaged', async () => {
+  await openAsOwner();
+  const fileSystem = withCostlyRename(async () => existsSync(join(directory, 'reserve')));
+  await expect(fencePreviousOwner(fileSystem, 'silent')).rejects.toBe(diskFull);
+  expect(await storedEntries()).toEqual([entryOf(1)]);
+});
+
+it.each(['wal/copy.tmp', 'reserve'])('deleting %s makes room for the name of the segment', async (path) => {
+  await openAsOwner();
+  await nodeFileSystem(directory).rename(segment, `${segment}.aside`);
+  await writeFile(join(directory, 'wal/copy.tmp'), 'half a copy');
+  const fileSystem = withCostlyRename(async () => !existsSync(join(directory, path)));
+  await fencePreviousOwner(fileSystem, 'ended');
+  expect(await fileSystem.list('wal')).toEqual(['00000001.log']);
+});
+
+it.each([1, 2])(
+  'a successor that pauses after opening %i files keeps the entries of the next one',
+  async (count) => {
+    await openAsOwner();
+    const real = nodeFileSystem(directory);
+    let opened = 0;
+    const fileSystem: FileSystem = {
+      ...real,
+      async open(path, mode) {
+        const file = await real.open(path, mode);
+        if (dirname(path) !== 'wal' || ++opened !== count) return file;
+        const next = await openWalDirectory(directory, { reserveBytes: 0 });
+        next.recover();
+        await next.save(writeOf([entryOf(2)]));
+        await next.close();
+        return file;
+      },
+    };
+    await fencePreviousOwner(fileSystem, 'silent').catch(() => undefined);
+    expect(await storedEntries()).toEqual([entryOf(1), entryOf(2)]);
+  },
+);
 
 it('a log that was closed is not copied', async () => {
   await storedEntries();

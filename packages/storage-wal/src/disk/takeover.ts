@@ -28,6 +28,7 @@ import { threadPool } from './disk.js';
 const chunkBytes = 1 << 20;
 /** Ends the name of the last segment while it is copied. */
 const asideSuffix = '.aside';
+const copyName = `copy${temporarySuffix}`;
 
 /**
  * Fences the previous owner of the log, unless it is known to have ended. A disk that has no room for the copies even
@@ -44,15 +45,18 @@ export async function fencePreviousOwner(
   if (last === undefined || (previousOwner === 'none' && !(await wasLeftOpen(fileSystem, names)))) return;
   // `log-end` comes first, so that it never counts a batch that the copy of the segment lacks.
   if (names.includes(logEndPath))
-    await ifThereIsRoom(fileSystem, () => copyFile(fileSystem, logEndPath, logEndPath));
-  await ifThereIsRoom(fileSystem, () => replaceSegment(fileSystem, segmentPath(last)));
+    await withReserve(fileSystem, () => copyFile(fileSystem, logEndPath, logEndPath)).catch(ignoreFullDisk);
+  await replaceSegment(fileSystem, segmentPath(last));
 }
 
 async function replaceSegment(fileSystem: FileSystem, path: string): Promise<void> {
-  await fileSystem.rename(path, path + asideSuffix);
   try {
-    await copyFile(fileSystem, path + asideSuffix, path);
+    await withReserve(fileSystem, () => fileSystem.rename(path, path + asideSuffix));
+    await withReserve(fileSystem, () => copyFile(fileSystem, path + asideSuffix, path));
+  } catch (error) {
+    ignoreFullDisk(error);
   } finally {
+    // This must fail even on a full disk: without its last segment, the log would count as damaged.
     await restoreLastSegment(fileSystem);
   }
 }
@@ -62,10 +66,13 @@ export async function restoreLastSegment(fileSystem: FileSystem): Promise<void> 
   const names = await listIfExists(fileSystem, walDirectory);
   for (const name of names.filter((name) => name.endsWith(`.log${asideSuffix}`))) {
     const original = name.slice(0, -asideSuffix.length);
+    const aside = `${walDirectory}/${name}`;
+    // On some file systems a rename needs room, which an unfinished copy may have taken.
+    await fileSystem.remove(`${walDirectory}/${copyName}`);
     // Without this sync, a power cut could keep the deletion, and lose the name of the copy.
     await fileSystem.syncDirectory(walDirectory);
-    if (names.includes(original)) await fileSystem.remove(`${walDirectory}/${name}`);
-    else await fileSystem.rename(`${walDirectory}/${name}`, `${walDirectory}/${original}`);
+    if (names.includes(original)) await fileSystem.remove(aside);
+    else await withReserve(fileSystem, () => fileSystem.rename(aside, `${walDirectory}/${original}`));
     await fileSystem.syncDirectory(walDirectory);
   }
 }
@@ -103,27 +110,30 @@ async function wasLeftOpen(fileSystem: FileSystem, names: readonly string[]): Pr
   }
 }
 
-/** If the disk is full, releases the reserve and calls `write` once more. Gives up if it is still full. */
-async function ifThereIsRoom(fileSystem: FileSystem, write: () => Promise<void>): Promise<void> {
+/** If the disk is full, releases the reserve and calls `write` once more. */
+async function withReserve(fileSystem: FileSystem, write: () => Promise<void>): Promise<void> {
   try {
     await write();
   } catch (error) {
     if (!isOutOfSpace(error)) throw error;
     await fileSystem.remove(reservePath);
-    await write().catch((again: unknown) => {
-      if (!isOutOfSpace(again)) throw again;
-    });
+    await write();
   }
+}
+
+function ignoreFullDisk(error: unknown): void {
+  if (!isOutOfSpace(error)) throw error;
 }
 
 /** Durably writes a new file with the content of `from`, and then names it `to`. */
 async function copyFile(fileSystem: FileSystem, from: string, to: string): Promise<void> {
   // The copy lies beside the original, because the folder of the log may be on another disk.
-  const copyPath = `${directoryOf(to)}/copy${temporarySuffix}`;
+  const copyPath = `${directoryOf(to)}/${copyName}`;
   try {
     await fileSystem.remove(copyPath);
-    await withFile(fileSystem, from, 'existing', (original) =>
-      withFile(fileSystem, copyPath, 'create', (copy) => copyContent(original, copy)),
+    // The copy is created first. If this process pauses, the next owner deletes it, so that it cannot replace newer data.
+    await withFile(fileSystem, copyPath, 'create', (copy) =>
+      withFile(fileSystem, from, 'existing', (original) => copyContent(original, copy)),
     );
     await fileSystem.rename(copyPath, to);
     await fileSystem.syncDirectory(directoryOf(to));
