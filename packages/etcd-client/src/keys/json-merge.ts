@@ -10,6 +10,16 @@ import { InvalidArgumentError } from '@synod/core';
 type Tree = string | Tree[] | Fields;
 type Fields = Map<string, Tree>;
 
+/**
+ * For each object of the value after the function, its number in the value before, if it is the very same object.
+ * Objects are numbered in the order in which they begin in the text.
+ */
+export type Identities = readonly (number | undefined)[];
+
+/** The earlier forms of the objects that the function has kept, wherever it has put them. */
+const pasts = new WeakMap<object, { readonly stored: Tree | undefined; readonly before: Tree }>();
+const pastOf = (tree: Tree) => (tree instanceof Map ? pasts.get(tree) : undefined);
+
 /** Matches a string, with the colon after it if it is a name, or another scalar. */
 const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"(\s*:)?|[^\s,:[\]{}"]+/g;
 
@@ -19,9 +29,32 @@ const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"(\s*:)?|[^\s,:[\]{}"]+/g;
  *
  * @throws InvalidArgumentError when it is unclear to which element of an array some hidden fields belong.
  */
-export function mergeJson(stored: string, before: string, after: string): string {
+export function mergeJson(
+  stored: string,
+  before: string,
+  after: string,
+  identities: Identities = [],
+): string {
   if (stored === before) return after;
-  return textOf(merge(parse(stored), parse(before), parse(after)));
+  const trees = { stored: parse(stored), before: parse(before), after: parse(after) };
+  const earlier = [...objectsOf(trees.before, trees.stored)];
+  for (const [at, [object]] of [...objectsOf(trees.after)].entries()) {
+    const past = earlier[identities[at] ?? -1];
+    if (past !== undefined) pasts.set(object, { before: past[0], stored: past[1] });
+  }
+  return textOf(merge(trees.stored, trees.before, trees.after));
+}
+
+/** Yields each object of a tree with its stored form, in the order of the text. */
+function* objectsOf(tree: Tree, stored?: Tree): Generator<[Fields, Tree | undefined]> {
+  if (tree instanceof Map) {
+    yield [tree, stored];
+    for (const [name, value] of tree)
+      yield* objectsOf(value, stored instanceof Map ? stored.get(name) : undefined);
+  } else if (Array.isArray(tree)) {
+    const sources = Array.isArray(stored) ? sourcesOf(stored, tree) : [];
+    for (const [at, element] of tree.entries()) yield* objectsOf(element, sources[at]);
+  }
 }
 
 /**
@@ -35,12 +68,13 @@ export async function mergeChecked(
   before: string,
   after: string,
   read: (text: string) => Promise<string | undefined>,
+  identities?: Identities,
 ): Promise<string> {
   const readsAs = async (text: string, wanted: string) => {
     const output = await read(text);
     return output !== undefined && isEqual(parse(output), parse(wanted));
   };
-  const merged = mergeJson(stored, before, after);
+  const merged = mergeJson(stored, before, after, identities);
   // If the schema would convert its own output again, `after` is no better than the merged text.
   if (merged === after || (await readsAs(merged, after)) || !(await readsAs(before, before))) return merged;
   const wanted = await read(after);
@@ -80,21 +114,23 @@ function parse(text: string): Tree {
   );
 }
 
-function merge(stored: Tree | undefined, before: Tree | undefined, after: Tree): Tree {
-  if (stored === undefined || before === undefined) return after;
-  if (isEqual(before, after)) return stored;
+/** Merges a part. `storedHere` and `beforeHere` were in its place, which matters unless it is an object with a past. */
+function merge(storedHere: Tree | undefined, beforeHere: Tree | undefined, after: Tree): Tree {
+  const { stored, before } = pastOf(after) ?? { stored: storedHere, before: beforeHere };
+  if (stored === undefined || before === undefined) return mergeNew(after);
+  if (isEqual(before, after) && isUnmoved(before, after)) return stored;
   if (stored instanceof Map && before instanceof Map && after instanceof Map)
     return mergeFields(stored, before, after);
-  if (!Array.isArray(stored) || !Array.isArray(before) || !Array.isArray(after)) return after;
+  if (!Array.isArray(stored) || !Array.isArray(before) || !Array.isArray(after)) return mergeNew(after);
   const sources = sourcesOf(stored, before);
   const origins = originsOf(before, after);
   demandClearOrigins(sources, before, after, origins);
   return after.map((element, at) => {
     const origin = origins[at];
-    if (origin === undefined) return element;
+    if (origin === undefined || pastOf(element) !== undefined) return merge(undefined, undefined, element);
     const source = sources[origin];
     const read = before[origin];
-    if (source === undefined || read === undefined) return element;
+    if (source === undefined || read === undefined) return mergeNew(element);
     // An element with another id may be another record, which must not get the hidden fields of this one.
     const id = idOf(read);
     const isSame = id === undefined || fieldsOf(element).includes(id);
@@ -102,9 +138,29 @@ function merge(stored: Tree | undefined, before: Tree | undefined, after: Tree):
   });
 }
 
+/** A new array or object can still contain old objects. */
+function mergeNew(after: Tree): Tree {
+  if (typeof after === 'string') return after;
+  if (Array.isArray(after)) return after.map((element) => merge(undefined, undefined, element));
+  return new Map(Array.from(after, ([name, value]) => [name, merge(undefined, undefined, value)]));
+}
+
+/** Returns whether no object has moved between two equal trees. Objects that look equal can differ in hidden fields. */
+function isUnmoved(before: Tree | undefined, after: Tree): boolean {
+  if (typeof after === 'string') return true;
+  if (Array.isArray(after))
+    return Array.isArray(before) && after.every((each, at) => isUnmoved(before[at], each));
+  return (
+    before instanceof Map &&
+    (pastOf(after)?.before ?? before) === before &&
+    [...after].every(([name, value]) => isUnmoved(before.get(name), value))
+  );
+}
+
 /**
  * Refuses an edit that could drop hidden fields or move them to another element. An edited object without an `id` is
  * unclear if the field that stands in for its id has changed, or if it shares a text with another changed element.
+ * A new object without an id is unclear if it resembles both the element in its place and another one.
  */
 function demandClearOrigins(
   sources: readonly Tree[],
@@ -113,6 +169,7 @@ function demandClearOrigins(
   origins: readonly (number | undefined)[],
 ): void {
   const kept = new Set(after.map(textOf));
+  const claimed = new Set(after.map((element) => pastOf(element)?.before));
   const textsOf = (tree: Tree) => fieldsOf(tree).filter((field) => field.endsWith('"'));
   const byText = positionsBy(before, (element) => (kept.has(textOf(element)) ? [] : textsOf(element)));
   const hasHidden = (at: number) => {
@@ -122,19 +179,26 @@ function demandClearOrigins(
   for (const [at, element] of after.entries()) {
     const origin = origins[at] ?? -1;
     const read = before[origin];
-    if (!(read instanceof Map) || read.has('id') || isEqual(read, element)) continue;
+    if (!(read instanceof Map) || read.has('id') || pastOf(element) !== undefined) continue;
+    const id = idOf(read);
+    const isContested =
+      origin !== at && id === undefined && !claimed.has(before[at]) && mayBeEdit(before[at], element);
+    if (isContested && at < before.length && [origin, at].some(hasHidden)) throw unclearOrigin(at);
+    if (isEqual(read, element)) continue;
     const rivals = textsOf(element).flatMap((field) => {
       const [only, other] = byText.get(field) ?? [];
       return only === undefined || only === origin || other !== undefined ? [] : [only];
     });
-    const id = idOf(read);
     const isClear = rivals.length === 0 && (id === undefined || fieldsOf(element).includes(id));
-    if (isClear || ![origin, ...rivals].some(hasHidden)) continue;
-    throw new InvalidArgumentError(
-      `update cannot tell from which stored element the element ${at} of an array comes, and the stored ones have fields ` +
-        'that the schema does not list: let the schema keep unknown fields, as z.looseObject does, or give the elements an id',
-    );
+    if (!isClear && [origin, ...rivals].some(hasHidden)) throw unclearOrigin(at);
   }
+}
+
+function unclearOrigin(at: number): InvalidArgumentError {
+  return new InvalidArgumentError(
+    `update cannot tell from which stored element the element ${at} of an array comes, and the stored ones have fields ` +
+      'that the schema does not list: change the elements in place, give them an id, or let the schema keep unknown fields, as z.looseObject does',
+  );
 }
 
 function mergeFields(stored: Fields, before: Fields, after: Fields): Fields {
@@ -213,7 +277,15 @@ function originsOf(before: readonly Tree[], after: readonly Tree[]): (number | u
   const unused = new Set(before.keys());
   const take = (at: number | undefined) => (at !== undefined && unused.delete(at) ? at : undefined);
   const isInPlace = before.length === after.length;
-  const kept = after.map((element, at) => (isInPlace && isEqual(before[at], element) ? take(at) : undefined));
+  const positions = new Map<Tree | undefined, number>(before.map((element, at) => [element, at]));
+  // An object with a past needs no guess, and no other element comes from it. One from elsewhere gets -1.
+  const same = after.map((element) => {
+    const past = pastOf(element);
+    return past && (take(positions.get(past.before)) ?? -1);
+  });
+  const kept = after.map(
+    (element, at) => same[at] ?? (isInPlace && isEqual(before[at], element) ? take(at) : undefined),
+  );
   const byText = positionsBy(before, (element, at) => (unused.has(at) ? [textOf(element)] : []));
   const moved = after.map((element, at) => kept[at] ?? take(byText.get(textOf(element))?.shift()));
   // An edited element is recognized by its id, or else by the fields that it shares with only one element.

@@ -1,0 +1,55 @@
+/** Fields that a schema does not list follow their object through an update. */
+import { expect, it } from 'vitest';
+import { parseFormat } from './formats.js';
+
+/** Like a schema that does not list the field x. */
+const validate = (input) => ({
+  value: JSON.parse(JSON.stringify(input), (name, value) => (name === 'x' ? undefined : value)),
+});
+const format = parseFormat({ '~standard': { version: 1, vendor: 'test', validate } });
+const treeOf = (text) => JSON.parse(text.replace(/([a-z]):/g, '"$1":'));
+
+async function update(text, change) {
+  const stored = format.encode(treeOf(text));
+  const old = await format.decode(stored);
+  const encode = format.edit(stored, old);
+  return JSON.parse(Buffer.from(await encode(change(old))).toString());
+}
+
+const two = '{a:[{n:1,x:7},{n:2,x:8}]}';
+const inPlace = (change) => (old) => {
+  old.a.forEach(change);
+  return old;
+};
+
+it.each([
+  ['all are counted up', two, inPlace((each) => each.n++), '{a:[{n:2,x:7},{n:3,x:8}]}'],
+  ['two swap their values', two, inPlace((each) => (each.n = 3 - each.n)), '{a:[{n:2,x:7},{n:1,x:8}]}'],
+  ['two swap their places', two, ({ a }) => ({ a: a.reverse() }), '{a:[{n:2,x:8},{n:1,x:7}]}'],
+  ['a queue advances', two, ({ a }) => ({ a: [a[1], { n: 3 }] }), '{a:[{n:2,x:8},{n:3}]}'],
+  ['one moves to another array', two, ({ a }) => ({ b: [a.pop()], a }), '{b:[{n:2,x:8}],a:[{n:1,x:7}]}'],
+  ['an array is renamed', two, ({ a }) => ({ b: a }), '{b:[{n:1,x:7},{n:2,x:8}]}'],
+  ['a key is renamed', '{a:{n:1,x:7}}', ({ a }) => ({ b: a }), '{b:{n:1,x:7}}'],
+  [
+    'twins swap their keys',
+    '{a:{n:1,x:7},b:{n:1,x:8}}',
+    ({ a, b }) => ({ a: b, b: a }),
+    '{a:{n:1,x:8},b:{n:1,x:7}}',
+  ],
+  [
+    'the first twin is removed',
+    '{a:[{n:1,x:7},{n:1,x:8}]}',
+    ({ a }) => ({ a: a.slice(1) }),
+    '{a:[{n:1,x:8}]}',
+  ],
+  ['a new twin comes first', two, ({ a }) => ({ a: [{ n: 2 }, ...a] }), '{a:[{n:2},{n:1,x:7},{n:2,x:8}]}'],
+  ['a copy replaces one', two, ({ a }) => ({ a: [a[0], { ...a[1], n: 1 }] }), '{a:[{n:1,x:7},{n:1,x:8}]}'],
+])('%s', async (_, stored, change, merged) => {
+  expect(await update(stored, change)).toEqual(treeOf(merged));
+});
+
+it('copies that could be edits or moves are refused', async () => {
+  const countUp = ({ a }) => ({ a: a.map(({ n }) => ({ n: n + 1 })) });
+  await expect(update(two, countUp)).rejects.toThrow('update cannot tell');
+  expect(await update('{a:[{n:1},{n:2}]}', countUp)).toEqual(treeOf('{a:[{n:2},{n:3}]}'));
+});
