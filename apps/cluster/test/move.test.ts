@@ -212,7 +212,7 @@ test.runIf(process.env.SYNOD_LONG)(
       await Promise.all(stores.map((store) => store.close()));
     }
     expect(await runSynod(['export', etcd, '--data', join(data, 'n1')])).toMatchObject({
-      code: 2,
+      code: 9,
       stderr: expect.stringContaining('majority'),
     });
     await fs.rm(join(data, 'n2'), { recursive: true });
