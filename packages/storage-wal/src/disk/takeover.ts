@@ -45,14 +45,14 @@ export async function fencePreviousOwner(
   if (last === undefined || (previousOwner === 'none' && !(await wasLeftOpen(fileSystem, names)))) return;
   // `log-end` comes first, so that it never counts a batch that the copy of the segment lacks.
   if (names.includes(logEndPath))
-    await withReserve(fileSystem, () => copyFile(fileSystem, logEndPath, logEndPath)).catch(ignoreFullDisk);
+    await withReserve(fileSystem, () => writeCopy(fileSystem, logEndPath, logEndPath)).catch(ignoreFullDisk);
   await replaceSegment(fileSystem, segmentPath(last));
 }
 
 async function replaceSegment(fileSystem: FileSystem, path: string): Promise<void> {
   try {
     await withReserve(fileSystem, () => fileSystem.rename(path, path + asideSuffix));
-    await withReserve(fileSystem, () => copyFile(fileSystem, path + asideSuffix, path));
+    await withReserve(fileSystem, () => writeCopy(fileSystem, path + asideSuffix, path));
   } catch (error) {
     ignoreFullDisk(error);
   } finally {
@@ -126,7 +126,7 @@ function ignoreFullDisk(error: unknown): void {
 }
 
 /** Durably writes a new file with the content of `from`, and then names it `to`. */
-async function copyFile(fileSystem: FileSystem, from: string, to: string): Promise<void> {
+async function writeCopy(fileSystem: FileSystem, from: string, to: string): Promise<void> {
   // The copy lies beside the original, because the folder of the log may be on another disk.
   const copyPath = `${directoryOf(to)}/${copyName}`;
   try {
