@@ -3,26 +3,31 @@ import { expect, it } from 'vitest';
 import { parseFormat } from './formats.js';
 
 /** Like a schema that does not list the field x. */
-const validate = (input) => ({
+const validate = (input: unknown) => ({
   value: JSON.parse(JSON.stringify(input), (name, value) => (name === 'x' ? undefined : value)),
 });
-const format = parseFormat({ '~standard': { version: 1, vendor: 'test', validate } });
-const treeOf = (text) => JSON.parse(text.replace(/([a-z]):/g, '"$1":'));
+const format = parseFormat({ '~standard': { validate } });
+const treeOf = (text: string) => JSON.parse(text.replace(/([a-z]):/g, '"$1":'));
 
-async function update(text, change) {
+type Item = { n: number };
+type Change = (old: { a: Item[]; b: unknown }) => unknown;
+
+async function update(text: string, change: Change) {
   const stored = format.encode(treeOf(text));
   const old = await format.decode(stored);
-  const encode = format.edit(stored, old);
-  return JSON.parse(Buffer.from(await encode(change(old))).toString());
+  const encode = format.edit?.(stored, old) ?? expect.unreachable();
+  return JSON.parse(Buffer.from(await encode(change(old as never))).toString());
 }
 
 const two = '{a:[{n:1,x:7},{n:2,x:8}]}';
-const inPlace = (change) => (old) => {
-  old.a.forEach(change);
-  return old;
-};
+const inPlace =
+  (change: (item: Item) => void): Change =>
+  (old) => {
+    old.a.forEach(change);
+    return old;
+  };
 
-it.each([
+it.each<[string, string, Change, string]>([
   ['all are counted up', two, inPlace((each) => each.n++), '{a:[{n:2,x:7},{n:3,x:8}]}'],
   ['two swap their values', two, inPlace((each) => (each.n = 3 - each.n)), '{a:[{n:2,x:7},{n:1,x:8}]}'],
   ['two swap their places', two, ({ a }) => ({ a: a.reverse() }), '{a:[{n:2,x:8},{n:1,x:7}]}'],
@@ -49,7 +54,7 @@ it.each([
 });
 
 it('copies that could be edits or moves are refused', async () => {
-  const countUp = ({ a }) => ({ a: a.map(({ n }) => ({ n: n + 1 })) });
+  const countUp: Change = ({ a }) => ({ a: a.map(({ n }) => ({ n: n + 1 })) });
   await expect(update(two, countUp)).rejects.toThrow('update cannot tell');
   expect(await update('{a:[{n:1},{n:2}]}', countUp)).toEqual(treeOf('{a:[{n:2},{n:3}]}'));
 });
