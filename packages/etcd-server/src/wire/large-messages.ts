@@ -41,6 +41,8 @@ const elementWeightMax = 4 * stepWeight;
 export function weightOf(type: MessageType, message: object, weightMax: number): number {
   let weight = 0;
   for (const field of type.fields) {
+    // A single number, which has the wire type 0, weighs nothing. Looking it up would take most of the time.
+    if ((field.tag & 7) === 0 && !field.isRepeated) continue;
     const value = (message as Message)[field.property];
     if (!field.isRepeated) weight += weightOfValue(field, value, weightMax - weight);
     else if (Array.isArray(value)) {
