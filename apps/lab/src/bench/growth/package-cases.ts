@@ -168,10 +168,13 @@ const balancer: readonly GrowthCase[] = [
     item: '`balancedFetch` without a network',
     grows: 'servers',
     size: 100,
-    open(size) {
+    async open(size) {
       const urls = numbered(size, (number) => `http://127.0.0.1:${20_000 + number}`);
       const get = balancedFetch(urls, { fetch: async () => new Response('ok') });
-      return { run: async () => (await get('/')).text() };
+      const run = async () => (await get('/')).text();
+      // The first request to a server costs more, and the slices are too short to get past a thousand of those.
+      for (let request = 0; request < 5000; request++) await run();
+      return { run };
     },
   },
 ];
