@@ -68,7 +68,7 @@ export async function mergeChecked(
   before: string,
   after: string,
   read: (text: string) => Promise<string | undefined>,
-  identities?: Identities,
+  identities: Identities = [],
 ): Promise<string> {
   const readsAs = async (text: string, wanted: string) => {
     const output = await read(text);
@@ -81,11 +81,25 @@ export async function mergeChecked(
   if (wanted === undefined || (await readsAs(merged, wanted))) return merged;
   const completed = textOf(withFieldsOf(parse(merged), parse(after)));
   const output = await read(completed);
-  if (output === undefined) return after;
+  // An object may have moved to where the schema lists or forbids its hidden fields. That must not cost all others.
+  const fallBack = () => {
+    const [from, to] = [pathsOf(parse(before)), pathsOf(parse(after))];
+    const staying = identities.map((number, at) => (from[number ?? -1] === to[at] ? number : undefined));
+    const hasMoves = staying.some((number, at) => number !== identities[at]);
+    return hasMoves ? mergeChecked(stored, before, after, read, staying) : after;
+  };
+  if (output === undefined) return fallBack();
   // A default such as a random id differs at each reading. Then only the fields that `after` has can be compared.
   const isRepeatable = await readsAs(after, wanted);
   const compared = (text: string) => (isRepeatable ? parse(text) : withoutHidden(parse(text), parse(after)));
-  return isEqual(compared(output), compared(wanted)) ? completed : after;
+  return isEqual(compared(output), compared(wanted)) ? completed : fallBack();
+}
+
+/** Returns the path of each object of a tree, in the order of the text. The elements of an array share a path. */
+function pathsOf(tree: Tree, path = ''): string[] {
+  if (typeof tree === 'string') return [];
+  if (Array.isArray(tree)) return tree.flatMap((element) => pathsOf(element, `${path}[]`));
+  return [path, ...[...tree].flatMap(([name, value]) => pathsOf(value, path + JSON.stringify(name)))];
 }
 
 /** Adds the fields that only `other` has, at any depth. */
@@ -181,8 +195,10 @@ function demandClearOrigins(
     const read = before[origin];
     if (!(read instanceof Map) || read.has('id') || pastOf(element) !== undefined) continue;
     const id = idOf(read);
+    // A first field such as a type does not tell two elements apart if both have it.
+    const isNameless = id === undefined || (before.length === after.length && id === idOf(before[at] ?? ''));
     const isContested =
-      origin !== at && id === undefined && !claimed.has(before[at]) && mayBeEdit(before[at], element);
+      origin !== at && isNameless && !claimed.has(before[at]) && mayBeEdit(before[at], element);
     if (isContested && at < before.length && [origin, at].some(hasHidden)) throw unclearOrigin(at);
     if (isEqual(read, element)) continue;
     const rivals = textsOf(element).flatMap((field) => {

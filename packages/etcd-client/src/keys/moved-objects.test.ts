@@ -12,10 +12,10 @@ const treeOf = (text: string) => JSON.parse(text.replace(/([a-z]):/g, '"$1":'));
 type Item = { n: number };
 type Change = (old: { a: Item[]; b: unknown }) => unknown;
 
-async function update(text: string, change: Change) {
-  const stored = format.encode(treeOf(text));
-  const old = await format.decode(stored);
-  const encode = format.edit?.(stored, old) ?? expect.unreachable();
+async function update(text: string, change: Change, schema = format) {
+  const stored = schema.encode(treeOf(text));
+  const old = await schema.decode(stored);
+  const encode = schema.edit?.(stored, old) ?? expect.unreachable();
   return JSON.parse(Buffer.from(await encode(change(old as never))).toString());
 }
 
@@ -57,4 +57,29 @@ it('copies that could be edits or moves are refused', async () => {
   const countUp: Change = ({ a }) => ({ a: a.map(({ n }) => ({ n: n + 1 })) });
   await expect(update(two, countUp)).rejects.toThrow('update cannot tell');
   expect(await update('{a:[{n:1},{n:2}]}', countUp)).toEqual(treeOf('{a:[{n:2},{n:3}]}'));
+});
+
+it('a first field that several elements share does not identify their copies', async () => {
+  const countUp: Change = ({ a }) => ({ a: a.map((each) => ({ ...each, n: each.n + 1 })) });
+  await expect(update('{a:[{k:"t",n:1,x:7},{k:"t",n:2,x:8}]}', countUp)).rejects.toThrow(
+    'update cannot tell',
+  );
+  expect(await update('{a:[{k:"t",n:1,x:7},{k:"u",n:2,x:8}]}', countUp)).toEqual(
+    treeOf('{a:[{k:"t",n:2,x:7},{k:"u",n:3,x:8}]}'),
+  );
+});
+
+it.each([
+  ['lists', (b: unknown) => ({ value: b })],
+  ['forbids', (b: unknown) => (Object(b).x === undefined ? { value: b } : { issues: [{ message: 'x' }] })],
+])('other hidden fields stay if an object moves to where the schema %s its own', async (_, readB) => {
+  const validateB = (input: unknown) => {
+    const b = readB(Object(input).b);
+    return 'issues' in b ? b : { value: { ...validate(input).value, b: b.value } };
+  };
+  const move: Change = ({ a }) => ({ a: a.slice(1), b: a[0] });
+  const schema = parseFormat({ '~standard': { validate: validateB } });
+  expect(await update('{a:[{n:1,x:7},{n:2,x:8}],x:9}', move, schema)).toEqual(
+    treeOf('{a:[{n:2,x:8}],b:{n:1},x:9}'),
+  );
 });
