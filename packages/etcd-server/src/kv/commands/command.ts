@@ -5,13 +5,12 @@
  */
 
 import { type Bytes, ByteWriter, InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/toolkit';
+import { type BytePool, parseInteger } from '@synod/core/toolkit';
 import { checkKey } from '../key-range.js';
 import { type ByteSource, writeLease } from '../key-value.js';
 import {
   commandFormat,
   commandKinds,
-  commandOf,
   compareFlags,
   compareResults,
   compareTargets,
@@ -40,6 +39,7 @@ const shared = new ByteWriter(1024);
 /**
  * Encodes a command that runs a transaction. Decode its result with {@link readTransaction}.
  *
+ * @param pool - Holds the result, if that is needed only briefly. Otherwise it gets a buffer of its own.
  * @throws InvalidArgumentError when a key is empty or a number is out of range. Does not check the
  * limits of the store.
  * @example Create a key only if it does not exist.
@@ -51,12 +51,12 @@ const shared = new ByteWriter(1024);
  * });
  * ```
  */
-export function encodeTransaction(transaction: Transaction): Bytes {
+export function encodeTransaction(transaction: Transaction, pool?: BytePool): Bytes {
   shared.clear();
   shared.u8(commandFormat);
   shared.u8(commandKinds.transaction);
   writeTransaction(shared, transaction, 1);
-  return commandOf(shared);
+  return pool?.copy(shared.view()) ?? shared.copy();
 }
 
 function writeTransaction(writer: ByteWriter, transaction: Transaction, depth: number): void {
