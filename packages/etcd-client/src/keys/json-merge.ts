@@ -83,7 +83,8 @@ export async function mergeChecked(
   const output = await read(completed);
   // An object may have moved to where the schema lists or forbids its hidden fields. That must not cost all others.
   const fallBack = () => {
-    const [from, to] = [pathsOf(parse(before)), pathsOf(parse(after))];
+    const from = pathsOf(parse(before));
+    const to = pathsOf(parse(after));
     const staying = identities.map((number, at) => (from[number ?? -1] === to[at] ? number : undefined));
     const hasMoves = staying.some((number, at) => number !== identities[at]);
     return hasMoves ? mergeChecked(stored, before, after, read, staying) : after;
@@ -152,7 +153,7 @@ function merge(storedHere: Tree | undefined, beforeHere: Tree | undefined, after
   });
 }
 
-/** A new array or object can still contain old objects. */
+/** Merges a part that has no stored form. Objects that the function has moved into it keep their hidden fields. */
 function mergeNew(after: Tree): Tree {
   if (typeof after === 'string') return after;
   if (Array.isArray(after)) return after.map((element) => merge(undefined, undefined, element));

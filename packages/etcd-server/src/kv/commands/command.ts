@@ -39,7 +39,7 @@ const shared = new ByteWriter(1024);
 /**
  * Encodes a command that runs a transaction. Decode its result with {@link readTransaction}.
  *
- * @param pool - Holds the result, if that is needed only briefly. Otherwise it gets a buffer of its own.
+ * @param pool - Allocates the result. Pass one only for short-lived commands, because each keeps a shared block alive.
  * @throws InvalidArgumentError when a key is empty or a number is out of range. Does not check the
  * limits of the store.
  * @example Create a key only if it does not exist.
