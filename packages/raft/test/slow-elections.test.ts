@@ -50,3 +50,25 @@ it('elects a sole voter with the save of its vote, however often it is told to c
   voter.saveOldest();
   expect(voter).toMatchObject({ role: 'leader', term: 1 });
 });
+
+it('elects a candidate whose disk has held back the requests of two campaigns', () => {
+  const cluster = new SteppedCluster({
+    create: (start) => createRaftEngine({ ...start, preVote: false }),
+    codec: raftMessageCodec,
+  });
+  const candidate = cluster.node('n1');
+  candidate.autoSave = false;
+  candidate.step({ type: 'campaign' });
+  for (let ticks = 0; ticks < 8; ticks++) candidate.step({ type: 'tick' });
+  candidate.step({ type: 'campaign' });
+  // The voters learn of the second term before they get the requests of the first.
+  for (const to of ['n2', 'n3'])
+    cluster.node(to).step({
+      type: 'receive',
+      message: { type: 'vote', from: 'n1', to, term: 2, preVote: true, granted: false },
+    });
+  candidate.autoSave = true;
+  cluster.save('n1');
+  cluster.deliverAll();
+  expect(candidate.role).toBe('leader');
+});
