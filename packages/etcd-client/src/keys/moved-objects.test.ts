@@ -7,7 +7,7 @@ const validate = (input: unknown) => ({
   value: JSON.parse(JSON.stringify(input), (name, value) => (name === 'x' ? undefined : value)),
 });
 const format = parseFormat({ '~standard': { validate } });
-const treeOf = (text: string) => JSON.parse(text.replace(/([a-z]):/g, '"$1":'));
+const treeOf = (text: string) => JSON.parse(text.replace(/([a-z]+):/g, '"$1":'));
 
 type Item = { n: number };
 type Change = (old: { a: Item[]; b: unknown }) => unknown;
@@ -49,8 +49,42 @@ it.each<[string, string, Change, string]>([
   ],
   ['a new twin comes first', two, ({ a }) => ({ a: [{ n: 2 }, ...a] }), '{a:[{n:2},{n:1,x:7},{n:2,x:8}]}'],
   ['a copy replaces one', two, ({ a }) => ({ a: [a[0], { ...a[1], n: 1 }] }), '{a:[{n:1,x:7},{n:1,x:8}]}'],
+  ['a property gets another record', '{b:{i:1,id:1,x:7}}', () => ({ b: { i: 1, id: 2 } }), '{b:{i:1,id:2}}'],
+  [
+    'a clone loses its first element',
+    two,
+    ({ a }) => ({ a: structuredClone(a).slice(1) }),
+    '{a:[{n:2,x:8}]}',
+  ],
 ])('%s', async (_, stored, change, merged) => {
   expect(await update(stored, change)).toEqual(treeOf(merged));
+});
+
+it.each<[string, string, Change]>([
+  [
+    'one is dropped and a copy is edited',
+    two,
+    ({ a }) => ({ a: a.slice(1).map(({ n }) => ({ n: n + 10 })) }),
+  ],
+  [
+    'a new one resembles a dropped one',
+    '{a:[{n:1,k:1,x:7},{n:2,k:2,x:8}]}',
+    ({ a }) => ({ a: [a[1], { n: 3, k: 1 }] }),
+  ],
+  [
+    'a clone loses one of two twins',
+    '{a:[{n:1,x:7},{n:1,x:8}]}',
+    ({ a }) => ({ a: structuredClone(a).slice(1) }),
+  ],
+  ['a copy moves to another array', '{a:[{id:1,n:1,x:7}]}', ({ a }) => ({ a: [], b: [{ ...a[0], n: 2 }] })],
+  ['a moved one has a successor', '{b:{n:1,x:7}}', ({ b }) => ({ a: [b], b: { n: 2 } })],
+])('it is refused if %s, but only with hidden fields', async (_, stored, change) => {
+  await expect(update(stored, change)).rejects.toThrow('update cannot tell');
+  const shown = stored.replace(/,x:\d/g, '');
+  expect(await update(shown.replace(/}$/, ',x:9}'), change)).toEqual({
+    ...Object(change(treeOf(shown))),
+    x: 9,
+  });
 });
 
 it('copies that could be edits or moves are refused', async () => {

@@ -1,0 +1,60 @@
+/** Finds the stored element behind each element of an array that a schema has read. */
+
+import { fieldsOf, idOf, positionsBy, type Tree } from './json-tree.js';
+
+/** Returns the stored element for each element of `before`. A schema may have sorted or filtered the array. */
+export function sourcesOf(stored: readonly Tree[], before: readonly Tree[]): readonly Tree[] {
+  if (stored.length === before.length && before.every((element, at) => isReadAs(stored[at], element)))
+    return stored;
+  const byScalar = positionsBy(stored, scalarsOf);
+  // Each list is searched from its end, where a used position is cheap to remove.
+  const all = [...stored.keys()].reverse();
+  for (const positions of byScalar.values()) positions.reverse();
+  const used = new Set<number | undefined>();
+  const search = (positions: number[], element: Tree) => {
+    while (used.has(positions.at(-1))) positions.pop();
+    return positions.findLast((at) => !used.has(at) && isReadAs(stored[at], element));
+  };
+  const sources: Tree[] = [];
+  for (const element of before) {
+    const fewest = scalarsOf(element)
+      .map((scalar) => byScalar.get(scalar) ?? all)
+      .reduce((one, other) => (other.length < one.length ? other : one), all);
+    // A stored element can lack a field to which the schema gives a default.
+    const at = search(fewest, element) ?? search(all, element);
+    const source = stored[at ?? -1];
+    if (source === undefined) return convertedSourcesOf(stored, before);
+    used.add(at);
+    sources.push(source);
+  }
+  return sources;
+}
+
+/** Returns each scalar of a tree with its path, as `JSON.parse` reads it. */
+function scalarsOf(tree: Tree): string[] {
+  if (typeof tree === 'string') return [`=${JSON.parse(tree)}`];
+  return [...tree.entries()].flatMap(([name, value]) => scalarsOf(value).map((rest) => `/${name}${rest}`));
+}
+
+/** The schema converts elements, so only their ids relate them, or else their positions. */
+function convertedSourcesOf(stored: readonly Tree[], before: readonly Tree[]): readonly Tree[] {
+  const byField = positionsBy(stored, fieldsOf);
+  const sources = before.flatMap((element) => {
+    const [only, other] = byField.get(idOf(element) ?? '') ?? [];
+    return only === undefined || other !== undefined ? [] : stored.slice(only, only + 1);
+  });
+  if (new Set(sources).size === before.length) return sources;
+  return stored.length === before.length ? stored : [];
+}
+
+/** Returns whether `read` is `stored`, apart from rounding and from fields that only one of them has. */
+function isReadAs(stored: Tree | undefined, read: Tree): boolean {
+  if (typeof read === 'string')
+    return typeof stored === 'string' && (stored === read || JSON.parse(stored) === JSON.parse(read));
+  if (Array.isArray(read))
+    return Array.isArray(stored) && read.every((element, at) => isReadAs(stored[at], element));
+  return (
+    stored instanceof Map &&
+    [...read].every(([name, value]) => !stored.has(name) || isReadAs(stored.get(name), value))
+  );
+}
