@@ -139,6 +139,7 @@ function editsInPlace(change: ArrayChange, guesses: Positions, recognized: Posit
   for (const { from, to } of gaps) {
     const isOneToOne = isOrdered && from.length === to.length;
     const atRisk = from.filter(isAtRisk);
+    const suspects = new Set<number | undefined>(atRisk);
     const hasNameless = atRisk.some(isNameless);
     const nearbyFields = fieldsAt(atRisk);
     for (const [offset, at] of to.entries()) {
@@ -149,7 +150,8 @@ function editsInPlace(change: ArrayChange, guesses: Positions, recognized: Posit
       const resembles = (field: string) => nearbyFields.has(field) || namelessFields.has(field);
       if (isOneToOne && isNameless(origin) && isUndisputed && mayBeEdit(before[origin], element))
         edited.add(at);
-      else if (hasNameless || fieldsOf(element).some(resembles)) throw unclearElement(at);
+      else if (hasNameless || suspects.has(guesses[at]) || fieldsOf(element).some(resembles))
+        throw unclearElement(at);
     }
   }
   return edited;

@@ -6,7 +6,10 @@ import { fieldsOf, idOf, positionsBy, type Tree } from './json-tree.js';
 export function sourcesOf(stored: readonly Tree[], before: readonly Tree[]): readonly Tree[] {
   if (stored.length === before.length && before.every((element, at) => isReadAs(stored[at], element)))
     return stored;
-  const byScalar = positionsBy(stored, scalarsOf);
+  const byScalar = positionsBy(stored, (element) =>
+    scalarsOf(element).map(({ path, value }) => path + value),
+  );
+  const byPath = positionsBy(stored, (element) => scalarsOf(element).map(({ path }) => path));
   // Each list is searched from its end, where a used position is cheap to remove.
   const all = [...stored.keys()].reverse();
   for (const positions of byScalar.values()) positions.reverse();
@@ -17,11 +20,12 @@ export function sourcesOf(stored: readonly Tree[], before: readonly Tree[]): rea
   };
   const sources: Tree[] = [];
   for (const element of before) {
+    // A stored element can lack a field to which the schema gives a default, so only common fields narrow the search.
     const fewest = scalarsOf(element)
-      .map((scalar) => byScalar.get(scalar) ?? all)
+      .filter(({ path }) => byPath.get(path)?.length === stored.length)
+      .map(({ path, value }) => byScalar.get(path + value) ?? [])
       .reduce((one, other) => (other.length < one.length ? other : one), all);
-    // A stored element can lack a field to which the schema gives a default.
-    const at = search(fewest, element) ?? search(all, element);
+    const at = search(fewest, element);
     const source = stored[at ?? -1];
     if (source === undefined) return convertedSourcesOf(stored, before);
     used.add(at);
@@ -31,9 +35,9 @@ export function sourcesOf(stored: readonly Tree[], before: readonly Tree[]): rea
 }
 
 /** Returns each scalar of a tree with its path, as `JSON.parse` reads it. */
-function scalarsOf(tree: Tree): string[] {
-  if (typeof tree === 'string') return [`=${JSON.parse(tree)}`];
-  return [...tree.entries()].flatMap(([name, value]) => scalarsOf(value).map((rest) => `/${name}${rest}`));
+function scalarsOf(tree: Tree, path = ''): { path: string; value: string }[] {
+  if (typeof tree === 'string') return [{ path, value: `=${JSON.parse(tree)}` }];
+  return [...tree.entries()].flatMap(([name, value]) => scalarsOf(value, `${path}/${JSON.stringify(name)}`));
 }
 
 /** The schema converts elements, so only their ids relate them, or else their positions. */

@@ -13,6 +13,7 @@ import {
   idOf,
   isEqual,
   parse,
+  positionsBy,
   type Tree,
   textOf,
   withFieldsOf,
@@ -55,6 +56,11 @@ export function mergeJson(
   const merged = merger.merge(trees, trees.after);
   merger.demandNoStrayCopy(earlier);
   return textOf(merged);
+}
+
+/** Returns for each object of `before`, in the order of the text, whether it has a stored form. */
+export function whichAreStored(stored: string, before: string): boolean[] {
+  return Array.from(objectsOf(parse(before), parse(stored)), (past) => past.stored !== undefined);
 }
 
 /** Yields each object of a tree with its stored form, in the order of the text. */
@@ -145,7 +151,8 @@ class Merger {
     const own = this.#pasts.get(after);
     const { stored, before } = own ?? here;
     const inherits = own !== undefined || (isSame && this.#isSameRecord(here, after));
-    if (inherits && stored !== undefined && isEqual(before, after) && this.#isUnmoved(before, after)) {
+    const isUnchanged = stored !== undefined && isEqual(before, after) && this.#isUnmoved(before, after);
+    if (isUnchanged && (inherits || !hasHidden(stored, before))) {
       for (const each of objectsOf(before ?? '')) this.#continued.add(each.before);
       return stored;
     }
@@ -165,11 +172,26 @@ class Merger {
   /** Refuses a new object that looks like a copy of an object from another place, whose hidden fields would be lost. */
   demandNoStrayCopy(earlier: readonly (Past & { readonly before: Fields })[]): void {
     if (this.#created.length === 0) return;
-    const markOf = (object: Fields) => idOf(object) ?? textOf(object);
+    const byId = positionsBy(
+      earlier.map(({ before }) => before),
+      (object) => [idOf(object) ?? ''],
+    );
+    // A first field such as a type identifies nothing if several objects have it.
+    const markOf = (object: Fields) => {
+      const id = idOf(object);
+      return id !== undefined && (object.has('id') || byId.get(id)?.length === 1) ? id : textOf(object);
+    };
     const lost = earlier.filter(
       ({ stored, before }) => !this.#continued.has(before) && hasHidden(stored, before),
     );
-    const byMark = new Map(lost.map(({ before }) => [markOf(before), before]));
+    // A part without an id goes with its record. New records often have equal parts.
+    const parts = new Set<Tree>();
+    for (const { before: record } of lost)
+      if (record.has('id'))
+        for (const { before } of objectsOf(record)) if (!before.has('id')) parts.add(before);
+    const byMark = new Map(
+      lost.filter(({ before }) => !parts.has(before)).map(({ before }) => [markOf(before), before]),
+    );
     for (const object of this.#created) {
       const original = byMark.get(markOf(object));
       if (original?.size && [...original.keys()].every((name) => object.has(name)))
@@ -200,6 +222,13 @@ class Merger {
     );
   }
 
+  /** Returns whether an element has hidden fields, apart from those of the kept objects in a nested array. */
+  #needsOrigin(stored: Tree | undefined, before: Tree | undefined): boolean {
+    if (!(Array.isArray(stored) && Array.isArray(before))) return hasHidden(stored, before);
+    const sources = sourcesOf(stored, before);
+    return before.some((each, at) => !this.#kept.has(each) && this.#needsOrigin(sources[at], each));
+  }
+
   #mergeElements(stored: Tree[], before: Tree[], after: Tree[], inherits: boolean): Tree[] {
     const sources = sourcesOf(stored, before);
     const positions = new Map<Tree | undefined, number>(before.map((element, at) => [element, at]));
@@ -210,7 +239,7 @@ class Merger {
         const past = this.#pasts.get(element);
         return past && (positions.get(past.before) ?? -1);
       }),
-      hasHidden: (at) => inherits && hasHidden(sources[at], before[at]),
+      hasHidden: (at) => inherits && this.#needsOrigin(sources[at], before[at]),
     });
     return after.map((element, position) => {
       const { at = -1, isSame = false } = origins[position] ?? {};
@@ -226,13 +255,14 @@ class Merger {
       if (stored.has(name) || !isEqual(here.before, value))
         merged.set(name, this.merge(here, value, inherits));
     }
-    if (!inherits) return merged;
-    // A field that the schema only spells differently is not hidden, so the function can remove it.
-    const removed = new Set(
-      [...before.keys()].filter((name) => !stored.has(name) && !after.has(name)).map(lettersOf),
-    );
-    for (const [name, value] of stored)
-      if (!before.has(name) && !after.has(name) && !removed.has(lettersOf(name))) merged.set(name, value);
+    // A field that the schema only spells differently is not hidden: the function can remove it, and any copy keeps it.
+    const added = [...before.keys()].filter((name) => !stored.has(name));
+    const removed = new Set(added.filter((name) => !after.has(name)).map(lettersOf));
+    const unchanged = new Set(added.filter((name) => after.has(name) && !merged.has(name)).map(lettersOf));
+    for (const [name, value] of stored) {
+      if (before.has(name) || after.has(name)) continue;
+      if (inherits ? !removed.has(lettersOf(name)) : unchanged.has(lettersOf(name))) merged.set(name, value);
+    }
     return merged;
   }
 }

@@ -56,6 +56,24 @@ it.each<[string, string, Change, string]>([
     ({ a }) => ({ a: structuredClone(a).slice(1) }),
     '{a:[{n:2,x:8}]}',
   ],
+  [
+    'rows swap their places',
+    '{a:[[{n:1,x:7}],[{n:2,x:8}]]}',
+    ({ a }) => ({ a: a.reverse() }),
+    '{a:[[{n:2,x:8}],[{n:1,x:7}]]}',
+  ],
+  [
+    'a new record has a part like that of a dropped one',
+    '{a:[{id:1,m:{n:0,x:7}},{id:2,x:8}]}',
+    ({ a }) => ({ a: [a[1], { id: 3, m: { n: 0 } }] }),
+    '{a:[{id:2,x:8},{id:3,m:{n:0}}]}',
+  ],
+  [
+    'a new entry has the type of a dropped one and of others',
+    '{a:{k:"t",n:1,x:7},b:{k:"t",n:2,x:8}}',
+    ({ b }) => ({ b, c: { k: 't', n: 3 } }),
+    '{b:{k:"t",n:2,x:8},c:{k:"t",n:3}}',
+  ],
 ])('%s', async (_, stored, change, merged) => {
   expect(await update(stored, change)).toEqual(treeOf(merged));
 });
@@ -77,6 +95,7 @@ it.each<[string, string, Change]>([
     ({ a }) => ({ a: structuredClone(a).slice(1) }),
   ],
   ['a copy moves to another array', '{a:[{id:1,n:1,x:7}]}', ({ a }) => ({ a: [], b: [{ ...a[0], n: 2 }] })],
+  ['a copy changes its only field, a text', '{a:[{k:"t",x:7}]}', () => ({ a: [{ k: 'u' }] })],
   ['a moved one has a successor', '{b:{n:1,x:7}}', ({ b }) => ({ a: [b], b: { n: 2 } })],
 ])('it is refused if %s, but only with hidden fields', async (_, stored, change) => {
   await expect(update(stored, change)).rejects.toThrow('update cannot tell');
@@ -85,6 +104,17 @@ it.each<[string, string, Change]>([
     ...Object(change(treeOf(shown))),
     x: 9,
   });
+});
+
+it('hidden fields stay if the schema shows an object in two places', async () => {
+  const withAlias = (input: unknown) => {
+    const { value } = validate(input);
+    return { value: { ...value, b: value.a[0] } };
+  };
+  const schema = parseFormat({ '~standard': { validate: withAlias } });
+  expect(await update('{a:[{n:1,x:7}]}', (old) => ({ ...old, c: 1 }), schema)).toEqual(
+    treeOf('{a:[{n:1,x:7}],c:1}'),
+  );
 });
 
 it('copies that could be edits or moves are refused', async () => {
