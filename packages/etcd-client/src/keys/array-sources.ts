@@ -16,7 +16,11 @@ export function sourcesOf(stored: readonly Tree[], before: readonly Tree[]): rea
   const used = new Set<number | undefined>();
   const search = (positions: number[], element: Tree) => {
     while (used.has(positions.at(-1))) positions.pop();
-    return positions.findLast((at) => !used.has(at) && isReadAs(stored[at], element));
+    for (let next = positions.length - 1; next >= 0; next--) {
+      const at = positions[next] ?? -1;
+      if (!used.has(at) && isReadAs(stored[at], element)) return at;
+    }
+    return undefined;
   };
   const sources: Tree[] = [];
   for (const element of before) {

@@ -32,6 +32,11 @@ interface Past {
   readonly before?: Tree | undefined;
 }
 
+/** The earlier forms of an object. */
+interface ObjectPast extends Past {
+  readonly before: Fields;
+}
+
 /**
  * Returns the JSON text to store. Where `before` and `after` agree, it has what is stored. That includes the fields that
  * neither has. All arguments must be valid JSON.
@@ -64,7 +69,7 @@ export function whichAreStored(stored: string, before: string): boolean[] {
 }
 
 /** Yields each object of a tree with its stored form, in the order of the text. */
-function* objectsOf(tree: Tree, stored?: Tree): Generator<Past & { readonly before: Fields }> {
+function* objectsOf(tree: Tree, stored?: Tree): Generator<ObjectPast> {
   if (tree instanceof Map) {
     yield { before: tree, stored };
     for (const [name, value] of tree)
@@ -170,7 +175,7 @@ class Merger {
   }
 
   /** Refuses a new object that looks like a copy of an object from another place, whose hidden fields would be lost. */
-  demandNoStrayCopy(earlier: readonly (Past & { readonly before: Fields })[]): void {
+  demandNoStrayCopy(earlier: readonly ObjectPast[]): void {
     if (this.#created.length === 0) return;
     const byId = positionsBy(
       earlier.map(({ before }) => before),
