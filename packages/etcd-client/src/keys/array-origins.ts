@@ -47,7 +47,7 @@ export function originsOf(change: ArrayChange): Origin[] {
 export function unclearOrigin(subject: string): InvalidArgumentError {
   return new InvalidArgumentError(
     `update cannot tell from which stored object ${subject} comes, and the stored ones have fields that the schema ` +
-      'does not list: change or move objects without copying them, give the elements of an array an id, or let the schema keep unknown fields, as z.looseObject does',
+      'does not list: change or move objects without copying them, or let the schema keep unknown fields, as z.looseObject does',
   );
 }
 

@@ -98,9 +98,16 @@ export async function mergeChecked(
     return output !== undefined && isEqual(parse(output), parse(wanted));
   };
   const merged = mergeJson(stored, before, after, identities);
-  // If the schema would convert its own output again, `after` is no better than the merged text.
-  if (merged === after || (await readsAs(merged, after)) || !(await readsAs(before, before))) return merged;
+  if (merged === after || (await readsAs(merged, after))) return merged;
   const wanted = await read(after);
+  // A change to a field that exists only in the schema's output has no effect. The caller refuses `after` for it.
+  if (
+    wanted === undefined &&
+    ignoresChange(parse(before), parse(after), parse((await read(merged)) ?? after))
+  )
+    return after;
+  // If the schema would convert its own output again, `after` is no better than the merged text.
+  if (!(await readsAs(before, before))) return merged;
   if (wanted === undefined || (await readsAs(merged, wanted))) return merged;
   const completed = textOf(withFieldsOf(parse(merged), parse(after)));
   const output = await read(completed);
@@ -119,6 +126,20 @@ export async function mergeChecked(
   const isRepeatable = await readsAs(after, wanted);
   const compared = (text: string) => (isRepeatable ? parse(text) : withoutHidden(parse(text), parse(after)));
   return isEqual(compared(output), compared(wanted)) ? completed : fallBack();
+}
+
+/** Returns whether `output` is still like `before` in a part that `after` has changed. */
+function ignoresChange(before: Tree | undefined, after: Tree, output: Tree | undefined): boolean {
+  if (output === undefined || isEqual(before, after)) return false;
+  if (isEqual(before, output)) return true;
+  if (Array.isArray(before) && Array.isArray(after) && Array.isArray(output))
+    return after.some((each, at) => ignoresChange(before[at], each, output[at]));
+  return (
+    before instanceof Map &&
+    after instanceof Map &&
+    output instanceof Map &&
+    [...after].some(([name, value]) => ignoresChange(before.get(name), value, output.get(name)))
+  );
 }
 
 /** Returns the path of each object of a tree, in the order of the text. The elements of an array share a path. */

@@ -147,3 +147,14 @@ it.each([
     treeOf('{a:[{n:2,x:8}],b:{n:1},x:9}'),
   );
 });
+
+it('a change to a field that only the output of the schema has is not stored as if it had an effect', async () => {
+  const rename = (input: unknown) => {
+    const { old, b } = Object(input);
+    return old === undefined ? { issues: [{ message: 'old is missing' }] } : { value: { a: old, b } };
+  };
+  const schema = parseFormat({ '~standard': { validate: rename } });
+  expect(await update('{old:1,b:1}', (old) => ({ ...old, b: 2 }), schema)).toEqual({ old: 1, b: 2 });
+  const written = await update('{old:1,b:1}', () => ({ a: 2, b: 2 }), schema);
+  await expect(schema.decode(schema.encode(written))).rejects.toThrow('old is missing');
+});
