@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { cleanUp } from '@synod/testing/internal/processes';
 import { afterAll, describe, expect, it } from 'vitest';
 import { restore } from '../src/index.js';
-import { closeAll, first, founders, type RealNode, Site, timeoutMs, untilOtherEpoch } from './real-nodes.js';
+import { closeAll, first, founders, type RealNode, Site, timeoutMs, untilFinding } from './real-nodes.js';
 
 afterAll(cleanUp);
 
@@ -43,7 +43,7 @@ const faults = {
     await closeAll([n3]);
     await restore({ file, directory: join(site.root, 'restored'), ids: founders, cluster: 'synod' });
     const restored = await start(site, 'n3', 'restored');
-    await untilOtherEpoch(restored);
+    await untilFinding(restored, 'OTHER_EPOCH');
     await closeAll([restored]);
   },
   async 'a second process on a copy'(site, _, write) {
