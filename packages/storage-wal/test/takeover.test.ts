@@ -9,7 +9,14 @@ import { deferred } from '@synod/core/toolkit';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { lockDirectory } from '../src/disk/directory-lock.js';
 import { fencePreviousOwner } from '../src/disk/takeover.js';
-import { nodeFileSystem, openWal, openWalDirectory, useWalDirectory, type WalStorage } from '../src/index.js';
+import {
+  nodeFileSystem,
+  openWal,
+  openWalDirectory,
+  openWalForRecovery,
+  useWalDirectory,
+  type WalStorage,
+} from '../src/index.js';
 import { entryOf, storeSnapshot, writeOf } from './test-storage.js';
 
 let directory = '';
@@ -153,6 +160,21 @@ it('a node starts after a crash that has left the last segment aside', async () 
   await openAsOwner();
   await nodeFileSystem(directory).rename(segment, `${segment}.aside`);
   expect(await storedEntries()).toEqual([entryOf(1)]);
+});
+
+it.each([
+  ['openWal', false, (fileSystem: FileSystem) => openWal({ fileSystem, incarnation, reserveBytes: 0 })],
+  ['openWal', true, (fileSystem: FileSystem) => openWal({ fileSystem, incarnation, reserveBytes: 0 })],
+  ['openWalForRecovery', false, openWalForRecovery],
+])('%s keeps the entries of a segment that is aside (repairable: %s)', async (_, isRepairable, openLog) => {
+  const owner = await openAsOwner();
+  await owner.save(writeOf([entryOf(2)], { repairRecord: { term: 1, isRepairable } }));
+  const fileSystem = nodeFileSystem(directory);
+  await fileSystem.rename(segment, `${segment}.aside`);
+  const storage = await openLog(fileSystem);
+  const { entries, damage } = storage.recover();
+  await storage.close();
+  expect({ entries, damage }).toEqual({ entries: [entryOf(1), entryOf(2)], damage: undefined });
 });
 
 it.each([

@@ -10,25 +10,17 @@ import { open, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { type FileHandle, type FileSystem, isSynodError } from '@synod/core';
 import { hasCode, isOutOfSpace, missingFileCodes } from '../errors.js';
-import {
-  directoryOf,
-  listIfExists,
-  rootDirectory,
-  temporarySuffix,
-  withFile,
-} from '../files/file-operations.js';
-import { reservePath } from '../files/reserve.js';
+import { directoryOf, rootDirectory, withFile } from '../files/file-operations.js';
+import { reservePath, withReserve } from '../files/reserve.js';
+import { asideSuffix, copyName, restoreLastSegment } from '../log/aside-segment.js';
 import { logEndPath, readLogEnd } from '../log/log-end.js';
 import { listSegments } from '../log/recovery.js';
-import { segmentPath, walDirectory } from '../log/segment.js';
+import { segmentPath } from '../log/segment.js';
 import { readIdentity } from '../open-wal.js';
 import type { DirectoryLock } from './directory-lock.js';
 import { threadPool } from './disk.js';
 
 const chunkBytes = 1 << 20;
-/** Ends the name of the last segment while it is copied. */
-const asideSuffix = '.aside';
-const copyName = `copy${temporarySuffix}`;
 
 /**
  * Fences the previous owner of the log, unless it is known to have ended. A disk that has no room for the copies even
@@ -58,22 +50,6 @@ async function replaceSegment(fileSystem: FileSystem, path: string): Promise<voi
   } finally {
     // This must fail even on a full disk: without its last segment, the log would count as damaged.
     await restoreLastSegment(fileSystem);
-  }
-}
-
-/** Deletes a segment that was put aside if its copy is complete, and otherwise gives it its name back. */
-export async function restoreLastSegment(fileSystem: FileSystem): Promise<void> {
-  const names = await listIfExists(fileSystem, walDirectory);
-  for (const name of names.filter((name) => name.endsWith(`.log${asideSuffix}`))) {
-    const original = name.slice(0, -asideSuffix.length);
-    const aside = `${walDirectory}/${name}`;
-    // On some file systems a rename needs room, which an unfinished copy may have taken.
-    await fileSystem.remove(`${walDirectory}/${copyName}`);
-    // Without this sync, a power cut could keep the deletion, and lose the name of the copy.
-    await fileSystem.syncDirectory(walDirectory);
-    if (names.includes(original)) await fileSystem.remove(aside);
-    else await withReserve(fileSystem, () => fileSystem.rename(aside, `${walDirectory}/${original}`));
-    await fileSystem.syncDirectory(walDirectory);
   }
 }
 
@@ -107,17 +83,6 @@ async function wasLeftOpen(fileSystem: FileSystem, names: readonly string[]): Pr
     // `openWal` reports damage and unknown formats.
     if (isSynodError(error)) return false;
     throw error;
-  }
-}
-
-/** If the disk is full, releases the reserve and calls `write` once more. */
-async function withReserve(fileSystem: FileSystem, write: () => Promise<void>): Promise<void> {
-  try {
-    await write();
-  } catch (error) {
-    if (!isOutOfSpace(error)) throw error;
-    await fileSystem.remove(reservePath);
-    await write();
   }
 }
 

@@ -139,3 +139,14 @@ export class Reserve {
     }
   }
 }
+
+/** If the disk is full, releases the reserve and calls `write` once more. */
+export async function withReserve(fileSystem: FileSystem, write: () => Promise<void>): Promise<void> {
+  try {
+    await write();
+  } catch (error) {
+    if (!isOutOfSpace(error)) throw error;
+    await fileSystem.remove(reservePath);
+    await write();
+  }
+}
