@@ -187,6 +187,16 @@ describe('the command line', () => {
     expect(await run('export', file)).toMatch(/exported: revision 2, 1 key, 0 leases[\s\S]*--freeze/);
     const restored = await runSynod(['restore', file, '--data', `${file}.data`]);
     expect(restored.stdout).toMatch(/revision \d{16}, 1 key/);
+    const startOf = async (ids: string, ...flags: readonly string[]) => {
+      const args = ['--data', `${file}.${ids}`, '--ids', ids, '--cluster', 'shop', ...flags];
+      return (await runSynod(['restore', file, ...args])).stdout;
+    };
+    expect(await startOf('n1')).toMatch(
+      /start +synod node --id n1 --data \S+n1 --cluster shop --peers n1=ws:\/\/HOST:PORT\n/,
+    );
+    expect(await startOf('a,b', '--engine', 'paxos')).toMatch(
+      /--id ID --data \S+ --cluster shop --engine paxos --peers a=ws:\/\/HOST:PORT,b=ws:\/\/HOST:PORT\n/,
+    );
   });
 });
 
