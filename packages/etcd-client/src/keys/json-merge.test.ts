@@ -40,6 +40,20 @@ it.each([
     '[{id:2,t:"a"}]',
   ],
   [
+    'but no elements that the schema filters out',
+    '[{id:1,t:[{n:0}]}]',
+    '[{id:1,t:[]}]',
+    '[{id:2,t:[]}]',
+    '[{id:2,t:[]}]',
+  ],
+  [
+    'unless it also converts them',
+    '[{id:1,t:[0,5]}]',
+    '[{id:1,t:[50]}]',
+    '[{id:2,t:[50]}]',
+    '[{id:2,t:[0,5]}]',
+  ],
+  [
     'the schema filters, and a default makes twins',
     '[{n:0},{n:1,x:7},{n:1,d:1,x:8}]',
     '[{n:1,d:1},{n:1,d:1}]',

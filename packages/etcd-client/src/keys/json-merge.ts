@@ -178,7 +178,8 @@ class Merger {
     const { stored, before } = own ?? here;
     const inherits = own !== undefined || (isSame && this.#isSameRecord(here, after));
     const isUnchanged = stored !== undefined && isEqual(before, after) && this.#isUnmoved(before, after);
-    if (isUnchanged && (inherits || !hasHidden(stored, before))) {
+    // Another record gets its parts one by one where possible, so that it gets no elements that the schema filters out.
+    if (isUnchanged && (inherits || !(hasHidden(stored, before) || hasKnownParts(stored, before)))) {
       for (const each of objectsOf(before ?? '')) this.#continued.add(each.before);
       return stored;
     }
@@ -291,6 +292,13 @@ class Merger {
     }
     return merged;
   }
+}
+
+/** Returns whether each part of `before` can be related to a part of `stored`. */
+function hasKnownParts(stored: Tree, before: Tree | undefined): boolean {
+  if (Array.isArray(stored) && Array.isArray(before))
+    return sourcesOf(stored, before).length === before.length;
+  return stored instanceof Map && before instanceof Map;
 }
 
 function lettersOf(name: string): string {
