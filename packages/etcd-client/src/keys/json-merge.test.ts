@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { mergeChecked, mergeJson } from './json-merge.js';
+import { mergeChecked } from './checked-merge.js';
+import { mergeJson } from './json-merge.js';
 
 const long = '1234567890123456789';
 const rounded = `${Number(long)}`;

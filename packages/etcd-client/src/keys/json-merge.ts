@@ -16,8 +16,6 @@ import {
   positionsBy,
   type Tree,
   textOf,
-  withFieldsOf,
-  withoutHidden,
 } from './json-tree.js';
 
 /**
@@ -78,75 +76,6 @@ function* objectsOf(tree: Tree, stored?: Tree): Generator<ObjectPast> {
     const sources = Array.isArray(stored) ? sourcesOf(stored, tree) : [];
     for (const [at, element] of tree.entries()) yield* objectsOf(element, sources[at]);
   }
-}
-
-/**
- * Like {@link mergeJson}, but checks that the schema reads the result as the update meant it. It may not if it converts
- * an older form of the value, or makes up a default. More of `after` is then stored.
- *
- * @param read - Returns the schema's output for a text as JSON, or `undefined` if the schema refuses the text.
- */
-export async function mergeChecked(
-  stored: string,
-  before: string,
-  after: string,
-  read: (text: string) => Promise<string | undefined>,
-  identities: Identities = [],
-): Promise<string> {
-  const readsAs = async (text: string, wanted: string) => {
-    const output = await read(text);
-    return output !== undefined && isEqual(parse(output), parse(wanted));
-  };
-  const merged = mergeJson(stored, before, after, identities);
-  if (merged === after || (await readsAs(merged, after))) return merged;
-  const wanted = await read(after);
-  // A change to a field that exists only in the schema's output has no effect. The caller refuses `after` for it.
-  if (
-    wanted === undefined &&
-    ignoresChange(parse(before), parse(after), parse((await read(merged)) ?? after))
-  )
-    return after;
-  // If the schema would convert its own output again, `after` is no better than the merged text.
-  if (!(await readsAs(before, before))) return merged;
-  if (wanted === undefined || (await readsAs(merged, wanted))) return merged;
-  const completed = textOf(withFieldsOf(parse(merged), parse(after)));
-  const output = await read(completed);
-  // An object may have moved to where the schema lists or forbids its hidden fields. That must not cost all others.
-  const fallBack = () => {
-    const from = pathsOf(parse(before));
-    const to = pathsOf(parse(after));
-    const staying = identities.map((number, at) =>
-      number === undefined || from[number] === to[at] ? number : -1,
-    );
-    const hasMoves = staying.some((number, at) => number !== identities[at]);
-    return hasMoves ? mergeChecked(stored, before, after, read, staying) : after;
-  };
-  if (output === undefined) return fallBack();
-  // A default such as a random id differs at each reading. Then only the fields that `after` has can be compared.
-  const isRepeatable = await readsAs(after, wanted);
-  const compared = (text: string) => (isRepeatable ? parse(text) : withoutHidden(parse(text), parse(after)));
-  return isEqual(compared(output), compared(wanted)) ? completed : fallBack();
-}
-
-/** Returns whether `output` is still like `before` in a part that `after` has changed. */
-function ignoresChange(before: Tree | undefined, after: Tree, output: Tree | undefined): boolean {
-  if (output === undefined || isEqual(before, after)) return false;
-  if (isEqual(before, output)) return true;
-  if (Array.isArray(before) && Array.isArray(after) && Array.isArray(output))
-    return after.some((each, at) => ignoresChange(before[at], each, output[at]));
-  return (
-    before instanceof Map &&
-    after instanceof Map &&
-    output instanceof Map &&
-    [...after].some(([name, value]) => ignoresChange(before.get(name), value, output.get(name)))
-  );
-}
-
-/** Returns the path of each object of a tree, in the order of the text. The elements of an array share a path. */
-function pathsOf(tree: Tree, path = ''): string[] {
-  if (typeof tree === 'string') return [];
-  if (Array.isArray(tree)) return tree.flatMap((element) => pathsOf(element, `${path}[]`));
-  return [path, ...[...tree].flatMap(([name, value]) => pathsOf(value, path + JSON.stringify(name)))];
 }
 
 /** One three-way merge. */

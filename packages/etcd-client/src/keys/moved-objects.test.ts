@@ -148,13 +148,25 @@ it.each([
   );
 });
 
-it('a change to a field that only the output of the schema has is not stored as if it had an effect', async () => {
+it('a change to a field that only the output of the schema has is refused', async () => {
   const rename = (input: unknown) => {
-    const { old, b } = Object(input);
-    return old === undefined ? { issues: [{ message: 'old is missing' }] } : { value: { a: old, b } };
+    const { old = 5, b, s = 1 } = Object(input);
+    return { value: { a: old, b, s: 1000 * s } };
   };
   const schema = parseFormat({ '~standard': { validate: rename } });
-  expect(await update('{old:1,b:1}', (old) => ({ ...old, b: 2 }), schema)).toEqual({ old: 1, b: 2 });
-  const written = await update('{old:1,b:1}', () => ({ a: 2, b: 2 }), schema);
-  await expect(schema.decode(schema.encode(written))).rejects.toThrow('old is missing');
+  const setting = (fields: object) => update('{old:1,b:1}', (old) => ({ ...old, ...fields }), schema);
+  await expect(setting({ a: 2, b: 2 })).rejects.toThrow('the field "a"');
+  expect(await setting({ b: 2 })).toEqual({ old: 1, b: 2 });
+  expect(await setting({ s: 1 })).toEqual({ old: 1, b: 1, s: 1 });
+});
+
+it('a converted field can be set to the value that it has', async () => {
+  const toBooleans = (input: unknown) => {
+    const { a, b } = Object(input);
+    const isText = typeof a === 'string' && typeof b === 'string';
+    return isText ? { value: { a: a === 'on', b: b === 'on' } } : { issues: [{ message: 'not a text' }] };
+  };
+  const schema = parseFormat({ '~standard': { validate: toBooleans } });
+  const stored = '{a:"on",b:"on",x:7}';
+  expect(await update(stored, (old) => ({ ...old, a: 'on' }), schema)).toEqual(treeOf(stored));
 });
