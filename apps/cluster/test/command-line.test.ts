@@ -192,10 +192,10 @@ describe('the command line', () => {
       return (await runSynod(['restore', file, ...args])).stdout;
     };
     expect(await startOf('n1')).toMatch(
-      /start +synod node --id n1 --data \S+n1 --cluster shop --peers n1=ws:\/\/HOST:PORT\n/,
+      /start +synod node --id n1 --data \S+n1 --cluster shop --peers n1=ws:\/\/HOST:PORT --client-listen HOST:PORT\n/,
     );
     expect(await startOf('a,b', '--engine', 'paxos')).toMatch(
-      /--id ID --data \S+ --cluster shop --engine paxos --peers a=ws:\/\/HOST:PORT,b=ws:\/\/HOST:PORT\n/,
+      /--id ID --data \S+ --cluster shop --engine paxos --peers a=ws:\/\/HOST:PORT,b=ws:\/\/HOST:PORT --client-listen HOST:PORT\n/,
     );
   });
 });
