@@ -6,11 +6,21 @@ import { inNode, type PlantedBug } from '../bugs/planted-bug.js';
 
 /** All planted bugs. */
 export const deployBugs: readonly PlantedBug[] = [
-  inNode('silent-node-is-empty', 'founds a cluster although a listed node does not answer (once in Synod)', {
-    file: 'node/joining/cluster-search.ts',
-    from: 'const obstacles = new Map(problems);',
-    to: 'const obstacles = new Map(answers.length < 3 ? problems : []);',
-  }),
+  inNode(
+    'silent-node-is-empty',
+    'founds a cluster although a listed node does not answer (once in Synod)',
+    {
+      file: 'node/joining/cluster-search.ts',
+      from: 'const obstacles = new Map(problems);',
+      to: 'const obstacles = new Map(answers.length < 3 ? problems : []);',
+    },
+    // The admission would wait for the silent founder too, so the bug needs both changes.
+    {
+      file: 'node/identity/admission.ts',
+      from: 'return founders - 1;',
+      to: 'return Math.min(Math.floor(founders / 2) + 1, founders - 1);',
+    },
+  ),
   inNode('list-without-majority', 'changes the voters although most of them have another list', {
     file: 'node/members/voter-changes.ts',
     from: '...(hasMajority ? [] : otherVoters)',
