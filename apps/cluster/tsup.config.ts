@@ -7,7 +7,12 @@ import { isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'esbuild';
 import { library } from '../../.config/tsup.preset.ts';
-import { httpWithoutImport, inOneFile, withoutDocstrings } from '../../.config/tsup-plugins.ts';
+import {
+  httpWithoutImport,
+  inOneFile,
+  requiredNodeVersion,
+  withoutDocstrings,
+} from '../../.config/tsup-plugins.ts';
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const { dependencies, peerDependencies } = JSON.parse(readFileSync(here('package.json'), 'utf8'));
@@ -43,7 +48,7 @@ const separateBundles: Plugin = {
 const bundle = library({
   noExternal: [/./],
   banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
-  plugins: [withoutDocstrings, httpWithoutImport],
+  plugins: [withoutDocstrings, httpWithoutImport, requiredNodeVersion],
   esbuildOptions(options) {
     options.conditions = ['@synod/source'];
   },

@@ -1,10 +1,9 @@
-#!/usr/bin/env node
+/** The command `npx @synod/etcd-server`: runs an in-memory cluster until it is interrupted or a given command ends. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { EngineKind } from '@synod/core';
-/** The command `npx @synod/etcd-server`: runs an in-memory cluster until it is interrupted or a given command ends. */
 import { printableLine } from '@synod/core/toolkit';
 import { ListenError } from './http/listeners.js';
 import { startEtcd } from './start-etcd.js';
@@ -28,11 +27,14 @@ For durable data and etcd's own flags, use "synod etcd" from @synod/cluster.`;
 
 const signals = ['SIGINT', 'SIGTERM'] as const;
 
-process.exitCode = await run().catch((error: NodeJS.ErrnoException) => {
-  console.error(`error: ${printableLine(describe(error))}`);
-  if (error.code === 'ERR_PARSE_ARGS_UNKNOWN_OPTION') console.error(`\n${help}`);
-  return /^(INVALID_ARGUMENT|ERR_PARSE_ARGS)/.test(error.code ?? '') ? 2 : 1;
-});
+/** Runs the command line of this process, and returns the exit code. */
+export function runProgram(): Promise<number> {
+  return run().catch((error: NodeJS.ErrnoException) => {
+    console.error(`error: ${printableLine(describe(error))}`);
+    if (error.code === 'ERR_PARSE_ARGS_UNKNOWN_OPTION') console.error(`\n${help}`);
+    return /^(INVALID_ARGUMENT|ERR_PARSE_ARGS)/.test(error.code ?? '') ? 2 : 1;
+  });
+}
 
 async function run(): Promise<number> {
   const { values, positionals } = parseArgs({
