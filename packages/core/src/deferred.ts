@@ -10,12 +10,9 @@ export interface Deferred<Value> {
   readonly reject: (error: unknown) => void;
 }
 
-/** Creates a {@link Deferred}, like `Promise.withResolvers`, which Node.js 20 lacks. */
+/** Creates a {@link Deferred}. Unlike with `Promise.withResolvers`, its rejection does not have to be handled. */
 export function deferred<Value = void>(): Deferred<Value> {
-  let settle: Omit<Deferred<Value>, 'promise'> = { resolve: () => undefined, reject: () => undefined };
-  const promise = new Promise<Value>((resolve, reject) => {
-    settle = { resolve, reject };
-  });
-  promise.catch(() => undefined);
-  return { promise, resolve: settle.resolve, reject: settle.reject };
+  const resolvers = Promise.withResolvers<Value>();
+  resolvers.promise.catch(() => undefined);
+  return resolvers;
 }

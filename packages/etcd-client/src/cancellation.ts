@@ -53,7 +53,7 @@ export function parseOptions<Options extends CallOptions>(
 
 /**
  * An abort signal that is also aborted when any of its parent signals is. Always call `end`, which removes the
- * listeners from the parents. It replaces `AbortSignal.any`, which leaks memory in Node 20 if a parent is long-lived.
+ * listeners from the parents. Unlike `AbortSignal.any`, it can also end and time out, and is faster.
  */
 export class Scope {
   readonly #controller = new AbortController();

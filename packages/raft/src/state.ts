@@ -89,9 +89,8 @@ export function createState(options: RaftOptions): RaftState {
   const { membership } = memberships.latest;
   const knownTerm = Math.max(hardState.term, log.lastTerm);
   const term = recovered.damage === undefined ? knownTerm : Math.max(knownTerm, recovered.damage.term) + 1;
-  // Use `Object.assign` instead of a spread. With a spread, Node.js 20 gives each engine's state a different V8 hidden
-  // class, which slows down property access.
-  const state: RaftState = Object.assign(shared, {
+  const state: RaftState = {
+    ...shared,
     settings,
     membership,
     quorum: new MajorityQuorum(membership),
@@ -107,7 +106,7 @@ export function createState(options: RaftOptions): RaftState {
     sessions: 0,
     changeProposal: undefined,
     snapshotWanted: false,
-  });
+  };
   state.role = passiveRole(state);
   resetElectionClock(state);
   return state;

@@ -12,24 +12,15 @@ const program = fileURLToPath(new URL('support/refusing-system.mjs', import.meta
 it("a node works under Node's permission model, or refuses to start if that forbids syncs", async () => {
   const directory = await temporaryDirectory('permitted');
   const root = fileURLToPath(new URL('../../..', import.meta.url));
-  const flag = process.allowedNodeEnvironmentFlags.has('--permission')
-    ? '--permission'
-    : '--experimental-permission';
-  const network = process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['--allow-net'] : [];
   const files = [
     `--allow-fs-read=${root}*`,
     `--allow-fs-read=${directory}/*`,
     `--allow-fs-write=${directory}/*`,
   ];
-  const node = [process.execPath, '--no-warnings', flag, ...network, ...files];
-  // Node.js 26.10 forbids every sync under the model. A node cannot make its log durable then, and must not start.
-  const probe = `fs.promises.open(process.argv[1], 'w').then((file) => file.datasync().finally(() => file.close()))
-    .catch((error) => console.log(error.code))`;
-  const probed = await new Subprocess([...node, '-e', probe, `${directory}/probe`]).result();
+  const node = [process.execPath, '--no-warnings', '--permission', '--allow-net', ...files];
+  // Node.js forbids every sync under the model. A node cannot make its log durable then, and must not start.
   const result = new Subprocess([...node, program, directory, 'running', 'memoryUsage']).result();
-  if (probed.includes('ERR_ACCESS_DENIED'))
-    await expect(result).rejects.toThrow(/SynodError: .*fdatasync API is disabled/);
-  else expect(await result).toContain('works');
+  await expect(result).rejects.toThrow(/SynodError: .*fdatasync API is disabled/);
 });
 
 it.concurrent.each([

@@ -13,7 +13,7 @@ export type RejectReason =
   | 'TIMED_OUT'
   /** The TLS handshake failed: no TLS, an old version, or no certificate signed by the cluster's authority. */
   | 'TLS_FAILED'
-  /** The request was not valid HTTP/1.1, or its headers were too long. On Node.js 26, also an upgrade with an unfinished body. */
+  /** The request was not valid HTTP/1.1, its headers were too long, or it was an upgrade with an unfinished body. */
   | 'MALFORMED_HTTP'
   /** The client sent an HTTP request without an upgrade to WebSocket. */
   | 'NOT_WEBSOCKET'

@@ -1,6 +1,6 @@
 /**
- * Upgrade requests with an unfinished body, on each kind of listener. Node.js 26 wraps the socket of such a request, and
- * an error of that wrapper can end the process. Older versions ignore the body.
+ * Upgrade requests with an unfinished body, on each kind of listener. Node.js wraps the socket of such a request, and
+ * an error of that wrapper can end the process.
  */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
@@ -24,7 +24,6 @@ const plainRequest = `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`;
 /** Node.js answers these requests itself, and pauses its parser because 64 KiB of answers wait. */
 const backlog = 'GET / HTTP/1.1\r\nHost: x\r\nExpect: x\r\n\r\n'.repeat(440);
 const invalidRecord = Buffer.from(`1703030020${'00'.repeat(32)}`, 'hex');
-const wrapsSocket = Number.parseInt(process.versions.node, 10) >= 26;
 
 beforeEach(() => {
   const onUncaught = vi.fn();
@@ -47,7 +46,7 @@ describe('an upgrade with an unfinished body does not end the process', () => {
     socket.once('data', () => socket.resetAndDestroy());
     socket.write(upgrade);
     await untilClosed(socket);
-    if (wrapsSocket) expect(rejectionsOf(b)).toEqual(['MALFORMED_HTTP']);
+    expect(rejectionsOf(b)).toEqual(['MALFORMED_HTTP']);
   });
 
   describe.each([
@@ -60,13 +59,13 @@ describe('an upgrade with an unfinished body does not end the process', () => {
     it('if an invalid TLS record follows', async () => {
       const b = await start();
       await sendRecords(b, [upgrade], invalidRecord);
-      if (wrapsSocket) expect(rejectionsOf(b)).toEqual(['MALFORMED_HTTP']);
+      expect(rejectionsOf(b)).toEqual(['MALFORMED_HTTP']);
     });
 
     it('if it is pipelined, and a part of the body follows', async () => {
       const b = await start();
       await sendRecords(b, [backlog + upgrade, 'x']);
-      if (wrapsSocket) expect(rejectionsOf(b)).toEqual(['MALFORMED_HTTP']);
+      expect(rejectionsOf(b)).toEqual(['MALFORMED_HTTP']);
     });
   });
 

@@ -1,5 +1,5 @@
 /** Temporary directories of commands. They hold a copy of all data, so they must not stay behind. */
-import { mkdtempSync, readdirSync, rmdirSync, rmSync, unlinkSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import * as path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -13,12 +13,8 @@ export async function withTemporaryDirectory<Result>(
   const directory = mkdtempSync(path.join(tmpdir(), 'synod-copy-'));
   const remove = (): void => {
     for (const signal of signals) process.off(signal, end);
-    try {
-      removeTree(directory);
-    } catch {
-      // A file is still being created or deleted, or is in use.
-      rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
-    }
+    // The retries cover a file that is still being created or deleted, or is in use.
+    rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
   };
   const end = (signal: NodeJS.Signals): void => {
     remove();
@@ -34,11 +30,4 @@ export async function withTemporaryDirectory<Result>(
     await nextTurn();
     remove();
   }
-}
-
-/** On Windows, `rmSync` of Node.js 23 to 24.13.0 does nothing if the path has a character outside ASCII. */
-function removeTree(directory: string): void {
-  for (const entry of readdirSync(directory, { withFileTypes: true }))
-    (entry.isDirectory() ? removeTree : unlinkSync)(path.join(directory, entry.name));
-  rmdirSync(directory);
 }

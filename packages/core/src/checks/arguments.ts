@@ -40,14 +40,8 @@ export function parseBytes(value: unknown, subject: string): Uint8Array {
 
 /** Returns whether the buffer of the bytes was transferred, for example to a worker. */
 export function isDetached(bytes: Uint8Array): boolean {
-  if (bytes.length > 0) return false;
-  // Transferred bytes look empty, but copying them throws. Node.js 20 lacks `ArrayBuffer.prototype.detached`.
-  try {
-    new Uint8Array(bytes);
-    return false;
-  } catch {
-    return true;
-  }
+  // The length is read first, because `buffer` moves the content of a small array out of V8's heap.
+  return bytes.length === 0 && Reflect.get(bytes.buffer, 'detached') === true;
 }
 
 /**

@@ -194,6 +194,7 @@ function replaceClocks(globals: Globals, world: World): void {
   globals.define(globalThis, 'Date', { value, writable: true });
   // Report that the process uses no CPU time.
   globals.replace(performance, 'eventLoopUtilization', () => ({ active: 0 }));
+  globals.replace(process, 'threadCpuUsage', () => ({ user: 0, system: 0 }));
   globals.replace(process, 'resourceUsage', () => ({ userCPUTime: 0, systemCPUTime: 0, majorPageFault: 0 }));
 }
 

@@ -217,7 +217,14 @@ async function interceptFiles() {
   // The log makes its calls as messages to its thread.
   intercept(Worker.prototype, 'thread', ['postMessage']);
   intercept(os, 'os', functionsOf(os));
-  intercept(process, 'process', ['memoryUsage', 'cpuUsage', 'resourceUsage', 'constrainedMemory', 'cwd']);
+  intercept(process, 'process', [
+    'memoryUsage',
+    'cpuUsage',
+    'threadCpuUsage',
+    'resourceUsage',
+    'constrainedMemory',
+    'cwd',
+  ]);
 }
 
 /** The handles of sockets return the error numbers of the system. */

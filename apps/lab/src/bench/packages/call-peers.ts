@@ -97,8 +97,6 @@ interface CapnWeb {
 
 /** Connects Cap'n Web, which streams a `ReadableStream`. */
 export async function connectCapnWeb(loadPeer: NodeJS.Require, closed: AbortSignal): Promise<Service> {
-  // It needs this global, which Node.js 20 lacks.
-  if (!Reflect.has(globalThis, 'WebSocket')) Object.assign(globalThis, { WebSocket });
   const { RpcTarget, newWebSocketRpcSession }: CapnWeb = loadPeer('capnweb');
   class Target extends RpcTarget {}
   Object.assign(Target.prototype, methods, {
