@@ -95,8 +95,7 @@ export class NodeMetrics {
   }
 
   #linkTo(peer: NodeId): Link {
-    const link = this.#links.get(peer) ?? { failures: 0, roundTrips: new Histogram() };
-    this.#links.set(peer, link);
+    const link = this.#links.getOrInsertComputed(peer, () => ({ failures: 0, roundTrips: new Histogram() }));
     return link;
   }
 }
