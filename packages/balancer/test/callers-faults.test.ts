@@ -5,7 +5,6 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type BalancedFetch, balancedFetch } from '../src/fetch/index.js';
 import { EndpointHealth, RingHash } from '../src/index.js';
 import { intercept, twoServers } from './intercepted.js';
-import { undicis } from './undicis.js';
 
 const total = ({ balancer }: Pick<BalancedFetch, 'balancer'>, result: 'failure' | 'cancelled') =>
   balancer.status().reduce((sum, { requests }) => sum + requests[result], 0);
@@ -77,7 +76,7 @@ it('a dead token service of a wrapper around fetch is no failure of a server', a
   expect(total(client, 'failure')).toBe(0);
 });
 
-describe.each(undicis)('with the interceptor and undici %i, a web stream is no failure', (_, undici) => {
+describe('with the interceptor, a web stream is no failure', () => {
   it.each([
     ['request', 'stalls'],
     ['request', 'breaks'],
@@ -90,7 +89,7 @@ describe.each(undicis)('with the interceptor and undici %i, a web stream is no f
     const source = writable.getWriter();
     void source.write(Buffer.from('first part'));
     const init = { method: 'POST', body: readable, signal: caller.signal, duplex: 'half', dispatcher };
-    const sent = undici[send]('http://service/', init as never);
+    const sent = (send === 'fetch' ? undici.fetch : undici.request)('http://service/', init as never);
     await vi.waitUntil(() => servers.some(({ requests }) => requests.length > 0), { timeout: 60_000 });
     if (mishap === 'stalls') caller.abort(new DOMException('late', 'TimeoutError'));
     else void source.abort(Object.assign(new Error('the source is gone'), { code: 'ECONNRESET' }));

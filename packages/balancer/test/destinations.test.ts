@@ -1,4 +1,6 @@
 /** A request reaches the origin, the path and the tier that its caller means. */
+
+import * as undici from 'undici';
 import { describe, expect, it, vi } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';
 import { balance } from '../src/fetch/undici.js';
@@ -6,14 +8,13 @@ import { Balancer, EndpointHealth, Random } from '../src/index.js';
 import { strategies } from './every-strategy.js';
 import { intercept, twoServers } from './intercepted.js';
 import type { RequestHandler } from './servers.js';
-import { undicis } from './undicis.js';
 
 const redirectTo =
   (location: string): RequestHandler =>
   ({ url = '' }, response) =>
     void response.writeHead(url.endsWith('/old') ? 302 : 200, { location }).end(url);
 
-describe.each(undicis)('the interceptor with undici %i', (_, undici) => {
+describe('the interceptor', () => {
   async function open(options?: Parameters<typeof intercept>[2]) {
     const redirects = [undici.interceptors.redirect({ maxRedirections: 3 })];
     const { servers, dispatcher } = await intercept(undici, redirects, options);

@@ -1,4 +1,4 @@
-/** Tests a host name as the set of servers, with Node's `fetch` and with each maintained version of undici. */
+/** Tests a host name as the set of servers, with Node's `fetch` and with undici. */
 import dns from 'node:dns';
 import { once } from 'node:events';
 import * as http from 'node:http';
@@ -7,12 +7,12 @@ import { connect, type Server, type Socket } from 'node:net';
 import { needs, reservePorts } from '@synod/testing/internal/processes';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import type { Dispatcher } from 'undici';
+import * as undici from 'undici';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type BalancingOptions, balancedFetch } from '../src/fetch/index.js';
 import { balance } from '../src/fetch/undici.js';
 import { Maglev, RingHash } from '../src/index.js';
 import { answerOf, answersOf, fakeDns, lookupOf } from './fake-dns.js';
-import { undicis } from './undicis.js';
 
 const a = '127.0.0.2';
 const b = '127.0.0.3';
@@ -240,7 +240,7 @@ describe(...needs('Linux', "Node's fetch"), () => {
   });
 });
 
-describe.each(undicis)(...needs('Linux', 'health checks with undici %i'), (_, undici) => {
+describe(...needs('Linux', 'health checks'), () => {
   /** Starts checks through an agent, and sends no request. Returns a function that lets them run until a reason matches. */
   function check(agent: Dispatcher, server = url) {
     const previous = undici.getGlobalDispatcher();
@@ -295,7 +295,7 @@ describe.each(undicis)(...needs('Linux', 'health checks with undici %i'), (_, un
   });
 });
 
-describe.each(undicis)(...needs('Linux', 'the interceptor with undici %i'), (_, undici) => {
+describe(...needs('Linux', 'the interceptor'), () => {
   it.each([[{ host: undefined }], [{ Host: undefined }], [['host', undefined]]])(
     'keeps the name as Host with the headers %o',
     async (headers) => {
@@ -329,15 +329,7 @@ describe.each(undicis)(...needs('Linux', 'the interceptor with undici %i'), (_, 
   );
 });
 
-const adapters = undicis.flatMap(
-  ([version, undici]) =>
-    [
-      [version, 'balancedFetch', undici],
-      [version, 'balance', undici],
-    ] as const,
-);
-
-describe.each(adapters)(...needs('Linux', 'undici %i with %s'), (_, adapter, undici) => {
+describe.each(['balancedFetch', 'balance'])(...needs('Linux', 'undici with %s'), (adapter) => {
   function clientOf(
     agent: Dispatcher,
     server = url,

@@ -43,10 +43,10 @@ interface Stream {
 }
 
 /**
- * V8 frees used buffers when its young generation is full, or when they amount to 32 MB in Node 20 and 64 MB in Node 26.
- * There, even a bare pipe of `node:http` grows by more than 50 MB, unless the young generation is small.
+ * V8 frees used buffers when its young generation is full, or when they amount to 64 MB.
+ * So even a bare pipe of `node:http` grows by more than 50 MB, unless the young generation is small.
  */
-const flags = process.versions.node.startsWith('20.') ? [] : ['--max-semi-space-size=1'];
+const flags = ['--max-semi-space-size=1'];
 
 async function startProgram(program: string, ...args: string[]): Promise<Subprocess> {
   const command = [process.execPath, ...flags, '--input-type=module', '-e', program, ...args];

@@ -1,10 +1,10 @@
 /** A download that undici resumes is one version of its file, or fails. */
 import type { ServerResponse } from 'node:http';
+import * as undici from 'undici';
 import { describe, expect, it } from 'vitest';
 import { intercept, passOn, retryAnything } from './intercepted.js';
-import { undicis } from './undicis.js';
 
-describe.each(undicis)('a download with undici %i', (_, undici) => {
+describe('a download', () => {
   /**
    * Reads a file of three equal letters. Each response breaks off after one letter, and has the next version of the
    * file. Like many servers, these ignore `If-Match`.

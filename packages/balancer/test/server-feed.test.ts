@@ -102,6 +102,15 @@ it.each([{}, { healthCheck: { path: '/health' } }])(
   },
 );
 
+it('stops following at the end of a block with await using', async () => {
+  const source = new PassThrough({ objectMode: true });
+  {
+    await using _client = balancedFetch(source);
+  }
+  source.write(['http://a']);
+  await expect.poll(() => source.destroyed).toBe(true);
+});
+
 it('warns about a listener that throws, and keeps following', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const source = new PassThrough({ objectMode: true });

@@ -1,4 +1,6 @@
 /** `keyOf` gets the headers of a request in every form, so that a session stays on one server. */
+
+import * as undici from 'undici';
 import { Headers as UndiciHeaders, Request as UndiciRequest } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { balancedFetch, type KeyedRequest } from '../src/fetch/index.js';
@@ -6,7 +8,6 @@ import { balance } from '../src/fetch/undici.js';
 import { Balancer, Maglev, PriorityTiers, Random, RingHash, type Strategy } from '../src/index.js';
 import { strategies } from './every-strategy.js';
 import { startServers, type TestServer } from './servers.js';
-import { undicis } from './undicis.js';
 
 let servers: readonly TestServer[] = [];
 const urls = () => servers.map(({ url }) => url);
@@ -76,7 +77,8 @@ describe('balancedFetch', () => {
   });
 });
 
-describe.each(undicis)('the interceptor with undici %i', (_version, { Agent, request }) => {
+describe('the interceptor', () => {
+  const { Agent, request } = undici;
   it.each<Form>([
     ...sharedForms,
     ['a list of names and values', () => ['accept', 'x-user', 'X-User', 'ada'], 'ada'],

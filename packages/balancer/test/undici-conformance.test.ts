@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { PassThrough, Readable, Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { Dispatcher } from 'undici';
+import * as undici from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { balance } from '../src/fetch/undici.js';
 import { EndpointHealth } from '../src/index.js';
@@ -18,7 +19,6 @@ import {
   responseCases,
 } from './fetch-cases.js';
 import { observe } from './outcome.js';
-import { undicis } from './undicis.js';
 
 const server = new EchoServer();
 beforeAll(async () => await server.start());
@@ -26,7 +26,8 @@ afterAll(async () => await server.stop());
 
 type Case = (dispatcher: Dispatcher, url: string) => unknown;
 
-describe.each(undicis)('undici %i', (_version, { Agent, fetch, pipeline, request, stream }) => {
+describe('undici', () => {
+  const { Agent, fetch, pipeline, request, stream } = undici;
   async function compare(run: Case) {
     const plain = new Agent();
     const expected = await observe(() => run(plain, server.url), server);

@@ -119,7 +119,7 @@ export class BodyBuffer {
       },
       { highWaterMark: 0 },
     );
-    afterCollection(stream, this.cancel.bind(this));
+    collected.register(stream, this);
     return stream;
   }
 
@@ -160,9 +160,4 @@ function sinkOf(controller: ReadableStreamDefaultController<Uint8Array>): BodySi
   };
 }
 
-const collected = new FinalizationRegistry<() => void>((release) => release());
-
-/** Calls a function once a body has been garbage-collected. The function must not refer to that body. */
-export function afterCollection(body: object, release: () => void): void {
-  collected.register(body, release);
-}
+const collected = new FinalizationRegistry<BodyBuffer>((body) => body.cancel());

@@ -27,7 +27,7 @@ export function describeError(error: unknown): string {
   return `${description} (${code})`;
 }
 
-/** Returns whether an error or its cause reports a response that is not HTTP. Since undici 7, it has no code. */
+/** Returns whether an error or its cause reports a response that is not HTTP. It has no code. */
 export function isParserError(error: unknown): boolean {
   return [error, Object(error).cause].some((each) => each?.name === 'HTTPParserError');
 }

@@ -199,7 +199,7 @@ export class HostName {
   }
 }
 
-/** Creates a handler for any version of undici that reports only the start and the error of its request. */
+/** Creates a handler that reports only the start and the error of its request. */
 function probeHandler(
   start: (abort: (reason: Error) => void) => void,
   fail: (error: unknown) => void,
@@ -212,11 +212,6 @@ function probeHandler(
     onResponseData: ignore,
     onResponseEnd: () => fail(undefined),
     onResponseError: (_: unknown, error: unknown) => fail(error),
-    onConnect: start,
-    onHeaders: ignore,
-    onData: ignore,
-    onComplete: () => fail(undefined),
-    onError: fail,
   };
 }
 

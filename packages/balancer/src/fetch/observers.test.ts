@@ -4,10 +4,7 @@ import { FetchObserver } from './observers.js';
 const origin = 'http://10.0.0.1';
 const ignore = () => {};
 
-describe.each([
-  ['onConnect', 'onHeaders'],
-  ['onRequestStart', 'onResponseStart'],
-])('a request whose handler has %s', (onStart, onStatus) => {
+describe('a request', () => {
   /** Dispatches requests for one `fetch`. The test calls the latest handler in the place of undici. */
   function dispatched(requests: number) {
     const tracker = {
@@ -21,11 +18,12 @@ describe.each([
     const handlers: object[] = [];
     const given = { dispatch: (_: object, handler: object) => handlers.push(handler) };
     const { dispatcher } = Object(observer.attachTo({ dispatcher: given } as never));
-    for (let count = 0; count < requests; count++) dispatcher.dispatch({ origin }, { [onStart]: ignore });
+    for (let count = 0; count < requests; count++)
+      dispatcher.dispatch({ origin }, { onRequestStart: ignore });
     return { observer, handler: Object(handlers.at(-1)) };
   }
 
-  it.each([onStart, onStatus])('counts as sent from the call of %s on', (callback) => {
+  it.each(['onRequestStart', 'onResponseStart'])('counts as sent from the call of %s on', (callback) => {
     const { observer, handler } = dispatched(1);
     expect(observer.hasStarted).toBe(false);
     handler[callback]();

@@ -7,7 +7,7 @@ import { SynodError } from '@synod/core';
 import { headerOf } from './headers.js';
 import { isRepeatable } from './repeating.js';
 
-/** Returns whether a handler is the `RetryHandler` of any version of undici, which belongs to one request. */
+/** Returns whether a handler is undici's `RetryHandler`, which belongs to one request. */
 export function isRetryHandler(handler: object): boolean {
   return 'retryOpts' in handler;
 }

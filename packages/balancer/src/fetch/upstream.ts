@@ -35,8 +35,6 @@ export interface Sender<Answer> {
   body(): 'kept' | 'unread' | 'spent';
   /** Frees the connection of an answer that is not used. */
   readonly discard: (answer: Answer) => void;
-  /** Waits for a promise, while a failed answer is kept in case there is no retry. May return early. */
-  readonly hold?: (answer: Answer, wait: Promise<unknown>) => Promise<void>;
 }
 
 /** The property of a `balancedFetch` that has its {@link Upstream}. Entry points may have separate copies of this module. */
@@ -114,7 +112,6 @@ export class Upstream {
     let last: AttemptResult<Answer> | undefined;
     for (let attempts = 0; ; attempts++) {
       const picking = settings.waiters.pick(key, tried, signal) ?? pickServer(settings, key, tried);
-      if ('then' in picking && last?.type === 'response') await sender.hold?.(last.response, picking);
       const choice = 'then' in picking ? await picking : picking;
       if (choice instanceof NoServerError) {
         if (last === undefined) throw choice;
@@ -129,9 +126,7 @@ export class Upstream {
       if (attempts >= this.#retriesMax || !isRetryable(request, last, sender)) return last;
       // The failure may have started a DNS lookup. Wait for it, because it can find new servers for the retry.
       const recheck = settings.servers.prepare(true);
-      const waiting = recheck && untilAborted(recheck, signal);
-      if (waiting !== undefined)
-        await ((last.type === 'response' && sender.hold?.(last.response, waiting)) || waiting);
+      if (recheck !== undefined) await untilAborted(recheck, signal);
       signal?.throwIfAborted();
       if (!admitRetry(settings, this.#budget, tried, last)) return last;
     }

@@ -7,8 +7,8 @@ import type { Attempt, AttemptResult, AttemptSettings } from '../attempt.js';
 import { BodyBuffer, type BodySource } from '../body-buffer.js';
 import type { Choice } from '../choice.js';
 import { Exchange, type ExchangeEnd } from '../exchange.js';
-import { type Observer, observeHandler } from '../observed-handler.js';
-import { type Dispatcher, globalDispatcher, isDispatcher, takesCurrentHandlers } from '../observers.js';
+import { type Controller, type Observer, observeHandler } from '../observed-handler.js';
+import { type Dispatcher, globalDispatcher, isDispatcher } from '../observers.js';
 import { pathAt } from '../server.js';
 import { observeUpload } from '../stream-body.js';
 import { type AttemptTimers, startTimers } from '../time-limits.js';
@@ -16,7 +16,6 @@ import type { Sender } from '../upstream.js';
 import { sendableText } from '../watched-body.js';
 import { type Answer, type HeaderRecord, isBodiless } from './answer.js';
 import type { ForwardedRequest } from './forwarded-request.js';
-import { CurrentReceiver, LegacyReceiver, type Receiver } from './receivers.js';
 
 /** Returns undici's global dispatcher; `undefined` if the runtime has none, or the user's own `fetch` has to be used. */
 export function usableDispatcher({ hasCustomFetch }: AttemptSettings): Dispatcher | undefined {
@@ -40,10 +39,9 @@ export function dispatchSender(
   };
 }
 
-class DispatchedAttempt implements Attempt<Answer>, Observer, Receiver, BodySource {
+/** Is both the handler of its request and the observer of that handler. */
+class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
   readonly result: Promise<AttemptResult<Answer>>;
-  abort: ((reason: Error) => void) | undefined;
-  resumeReading: (() => void) | undefined;
   readonly #method: string;
   readonly #exchange: Exchange;
   readonly #body: BodyBuffer;
@@ -53,8 +51,7 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, Receiver, BodySour
   /** Resolves `result`; `undefined` once that is done. */
   #settle: ((result: AttemptResult<Answer>) => void) | undefined;
   #answer: Answer | undefined;
-  /** Bytes of the body that are still to come; `NaN` without a `Content-Length`. */
-  #bytesLeft = Number.NaN;
+  #controller: Controller | undefined;
   #hasStarted = false;
   #isOver = false;
 
@@ -100,7 +97,7 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, Receiver, BodySour
   }
 
   resume(): void {
-    this.resumeReading?.();
+    this.#controller?.resume();
   }
 
   starting(): void {
@@ -115,21 +112,22 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, Receiver, BodySour
     this.#exchange.statusReceived(status);
   }
 
-  headReceived(status: number, statusText: string, headers: HeaderRecord): void {
+  onRequestStart(controller: Controller): void {
+    this.#controller = controller;
+  }
+
+  onResponseStart(_: Controller, status: number, headers: HeaderRecord, statusText = ''): void {
     if (status < 200) return;
     this.#timers?.statusReceived();
     this.#answer = { status, statusText: sendableText(statusText), headers, body: this.#body };
-    this.#bytesLeft = Number(headers['content-length']);
-    // Some versions of undici fail on the `Content-Length` of a 304.
+    // A dispatcher may wait for the body that the `Content-Length` of a 304 announces.
     if (isBodiless(this.#method, status)) this.ended('success');
     else if (!this.#awaitsFirstByte || this.#exchange.hasFailingStatus) this.#begin();
   }
 
-  chunkReceived(chunk: Uint8Array): boolean {
+  onResponseData(controller: Controller, chunk: Uint8Array): void {
     if (chunk.length > 0) this.#begin();
-    this.#bytesLeft -= chunk.length;
-    // If undici is paused at the last byte, it fails the whole response when the server closes its idle connection.
-    return this.#body.push(chunk) || this.#bytesLeft === 0;
+    if (!this.#body.push(chunk)) controller.pause();
   }
 
   ended(end: ExchangeEnd, error?: unknown): void {
@@ -140,7 +138,7 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, Receiver, BodySour
     this.#body.end();
   }
 
-  failed(error: unknown): void {
+  onResponseError(_: Controller | undefined, error: unknown): void {
     if (this.#isOver) return;
     this.#finish();
     this.#body.fail(error);
@@ -151,7 +149,6 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, Receiver, BodySour
   }
 
   #send(options: object, dispatcher: Dispatcher): void {
-    const receiver = takesCurrentHandlers ? new CurrentReceiver(this) : new LegacyReceiver(this);
     // See `FetchObserver` for why HTTP/1.1 is used, and why a mock keeps the host name.
     const isMock = Reflect.get(dispatcher, 'isMockActive');
     const dispatch = (each: object, handler: object) =>
@@ -160,7 +157,7 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, Receiver, BodySour
       if (this.#isOver) return;
       try {
         if (!isMock) this.#exchange.route(options, dispatcher);
-        dispatch(options, observeHandler(receiver, this));
+        dispatch(options, observeHandler(this, this));
       } catch (error) {
         this.#giveUp('localFailure', error);
       }
@@ -183,8 +180,8 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, Receiver, BodySour
   #giveUp(end: ExchangeEnd, error: unknown): void {
     if (this.#isOver) return;
     this.#exchange.ended(end, error);
-    this.failed(error);
-    this.abort?.(givenUp());
+    this.onResponseError(undefined, error);
+    this.#controller?.abort(givenUp());
   }
 
   #finish(): void {

@@ -1,5 +1,5 @@
 /** The attempts of the proxy where undici's dispatcher cannot be used: on Bun and Deno, and with the option `fetch`. */
-import { type AttemptResult, discard, readAhead, startAttempt } from '../attempt.js';
+import { type AttemptResult, discard, startAttempt } from '../attempt.js';
 import type { OutgoingRequest } from '../outgoing-request.js';
 import { StreamBody } from '../stream-body.js';
 import type { Upstream } from '../upstream.js';
@@ -49,7 +49,6 @@ export async function sendWithFetch(
       start: (choice) => startAttempt(outgoing, choice, upstream.settings, stream, true),
       body: () => (stream === undefined ? 'kept' : stream.isIntact ? 'unread' : 'spent'),
       discard,
-      hold: readAhead,
     })
     .finally(() => stream?.release());
   return result.type === 'error' ? result : { ...result, response: answerOf(result.response, request) };

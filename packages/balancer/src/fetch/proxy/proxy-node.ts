@@ -161,7 +161,7 @@ function send(answer: Answer, response: ServerResponse, signal: AbortSignal): Pr
     resolve();
   };
   response.on('drain', () => body.flow(sink));
-  // This sends the headers. The `flushHeaders` of Node 20 would change their bytes above 127.
+  // This sends the headers. `flushHeaders` would change their bytes above 127.
   response.write(new Uint8Array(0));
   body.flow(sink);
   return promise.finally(onAbort(signal, leave));
