@@ -1,4 +1,5 @@
 /** Test helpers for storages. */
+import { syncBuiltinESMExports } from 'node:module';
 import type { DurableWrite, Entry, NodeStorage } from '@synod/core';
 import { SimulatedDrive } from '@synod/testing';
 import { onTestFinished } from 'vitest';
@@ -67,7 +68,11 @@ export function refuseThreads(): void {
   };
   Object.assign(threads, { Worker: new Proxy(Worker, { construct }) });
   // These hooks run in reverse order, so a disk fault that the test adds later is removed first.
-  onTestFinished(() => void Object.assign(threads, { Worker }));
+  onTestFinished(() => {
+    Object.assign(threads, { Worker });
+    // A disk fault may have copied the refusing class to the ES module, from which later tests would import it.
+    syncBuiltinESMExports();
+  });
 }
 
 /** Changes `process.platform` until the end of the test. */
