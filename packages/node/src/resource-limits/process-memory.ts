@@ -4,13 +4,15 @@ import { totalmem } from 'node:os';
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { isMainThread } from 'node:worker_threads';
 import type { MemoryGauge } from '../contracts/platform.js';
 import { formatBytes } from '../settings/units.js';
+import { oldGenerationLimit } from './heap-generations.js';
 
-const mebibyte = 2 ** 20;
 /** Prevents flapping: a shortage that begins at 60 % of a limit, for example, ends only below 55 %. */
 const hysteresis = 0.05;
 let shared: MemoryGauge | undefined;
+let heapBytes: number | undefined;
 let usableBytes: number | undefined;
 
 /** Returns the memory that this process may use, in bytes: the limit of its cgroup, or else all of the machine's. */
@@ -21,13 +23,15 @@ export function memoryLimit(): number {
   );
 }
 
-/** Returns the limit of the heap for long-lived objects, in bytes. Node.js derives its default from the memory limit. */
+/**
+ * Returns the limit of this thread's heap for long-lived objects, in bytes. Node.js derives its default from the memory
+ * limit.
+ */
 export function heapLimit(): number {
-  const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ');
-  const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
-  // Prefer the flag, because the limit that V8 reports includes the young generation. Without the flag, the young
-  // generation normally adds less than a tenth, so V8's figure is close enough.
-  return Number(given) * mebibyte || getHeapStatistics().heap_size_limit;
+  // Bun has no generations of fixed size.
+  if ('bun' in process.versions) return getHeapStatistics().heap_size_limit;
+  heapBytes ??= oldGenerationLimit(memoryLimit());
+  return heapBytes;
 }
 
 /**
@@ -75,7 +79,7 @@ export function processMemory(): MemoryGauge {
   if (shared !== undefined) return shared;
   // The heap counts as low at 60 % and as exhausted at 75 %. V8 may end a process whose live data exceeds 80 %, and
   // some room must remain, because even deleting keys from the store needs memory.
-  const heap = meter('heap', heapLimit(), '--max-old-space-size', 0.6, 0.75);
+  const heap = meter('heap', heapLimit(), isMainThread ? '--max-old-space-size' : "--max-old-space-size or the worker's resourceLimits", 0.6, 0.75);
   const limit = memoryLimit();
   const resident = meter('resident', limit, 'the container or machine', 0.8, 0.9);
   let liveBytes = 0;

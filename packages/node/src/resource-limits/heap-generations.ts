@@ -1,0 +1,69 @@
+/**
+ * Finds the limit of V8's old generation, at which a process runs out of heap. V8 reports only the sum of both
+ * generations, and the young one can be the larger part. So this file repeats how V8 sizes them (`Heap::ConfigureHeap`).
+ */
+import { getHeapStatistics } from 'node:v8';
+import { isMainThread, resourceLimits } from 'node:worker_threads';
+
+const mebibyte = 2 ** 20;
+/** The young generation has the size of three semi-spaces. That of a semi-space is a power of two. */
+const semiSpaces = 3;
+/** Default size of a semi-space: a share of the heap, within limits in MiB. V8 assumes a heap of 1/4 of the memory. */
+const semiSpace = { heapShare: 1 / 32, min: 2, max: 32, maxWithMinorMs: 72 };
+
+/**
+ * Returns the limit of the old generation of this thread, in bytes.
+ *
+ * @param memoryBytes - The memory limit of the process.
+ */
+export function oldGenerationLimit(memoryBytes: number): number {
+  // All sizes are in MiB, as in the flags.
+  const total = getHeapStatistics().heap_size_limit / mebibyte;
+  const memory = memoryBytes / mebibyte;
+  const flags = processFlags();
+  const percentage = numberOf(flags, 'max-old-space-size-percentage');
+  const given = percentage ? Math.floor((percentage * memory) / 100) : numberOf(flags, 'max-old-space-size');
+  // A given size counts only if V8's sum confirms it. A configuration file can override it, and NODE_OPTIONS may have
+  // been set after the start.
+  const isConfirmed = given !== undefined && Number.isInteger(Math.log2((total - given) / semiSpaces));
+  if (isConfirmed) return given * mebibyte;
+  const young = youngGenerationSize(flags, total, memory);
+  return (total - (young < total ? young : youngGenerationSize('', total, memory))) * mebibyte;
+}
+
+function youngGenerationSize(flags: string, total: number, memory: number): number {
+  const given = numberOf(flags, 'max-semi-space-size');
+  // This collector has two spaces. Their default is not known exactly, so its maximum is assumed.
+  if (/-minor-ms(\s|$)/.test(flags)) return 2 * (given ?? Math.min(semiSpace.maxWithMinorMs, total / 4));
+  if (/-(?<!no-)(optimize-for-size|lite-mode)(\s|$)/.test(flags)) return semiSpaces;
+  const heap = numberOf(flags, 'max-heap-size');
+  const ofWorker = heap === undefined ? resourceLimits.maxYoungGenerationSizeMb : undefined;
+  const derived = Math.min(Math.max((heap ?? memory / 4) * semiSpace.heapShare, semiSpace.min), semiSpace.max);
+  const size = given ?? (ofWorker === undefined ? derived : Math.max(1, ofWorker / semiSpaces));
+  return semiSpaces * 2 ** Math.ceil(Math.log2(size));
+}
+
+/** Returns the flags of the process, in the order in which they apply, without quotes and with dashes for underscores. */
+function processFlags(): string {
+  const flags = isMainThread ? [process.env.NODE_OPTIONS, ...process.execArgv] : flagsInWorker();
+  return flags.join(' ').replaceAll('"', '').replaceAll('_', '-');
+}
+
+/** V8's flags apply to all threads, but a worker can have an `env` and `execArgv` that do not show them. */
+function flagsInWorker(): readonly (string | undefined)[] {
+  const report: typeof process.report & { excludeNetwork?: boolean | undefined } = process.report;
+  const { excludeNetwork } = report;
+  // Otherwise the report looks up the host name of every socket.
+  report.excludeNetwork = true;
+  const { header, environmentVariables } = report.getReport() as {
+    readonly header: { readonly commandLine: readonly string[] };
+    readonly environmentVariables?: NodeJS.ProcessEnv;
+  };
+  report.excludeNetwork = excludeNetwork;
+  return [(environmentVariables ?? process.env).NODE_OPTIONS, ...header.commandLine];
+}
+
+/** Returns the last value of a flag. As in V8, 0 means that it is not set. */
+function numberOf(flags: string, name: string): number | undefined {
+  return Number([...flags.matchAll(new RegExp(`-${name}[= ]([\\d.]+)`, 'g'))].at(-1)?.[1]) || undefined;
+}
