@@ -1,5 +1,12 @@
 import { expect, it } from 'vitest';
-import { BytePool, ByteWriter } from './bytes.js';
+import { BytePool, ByteWriter, ownCopy } from './bytes.js';
+
+it.each([0, 3, 3000])('ownCopy of a Buffer of %i bytes is a Buffer that shares no memory', (length) => {
+  const pooled = Buffer.from('x'.repeat(length));
+  const copy = ownCopy(pooled);
+  expect(copy).toStrictEqual(pooled);
+  expect(copy.buffer.byteLength).toBe(length);
+});
 
 it('returns copies that do not overlap', () => {
   const pool = new BytePool();
