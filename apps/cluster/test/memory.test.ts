@@ -1,4 +1,5 @@
 /** A member with a small heap makes its cluster refuse writes before the heap is full, and the operator can recover. */
+import { connect } from '@synod/etcd-client';
 import type { NodeStatusDocument } from '@synod/telemetry';
 import { cleanUp, eventually, reservePorts, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, test } from 'vitest';
@@ -24,7 +25,12 @@ test('writes through another member are refused before the heap of a member is f
   const fill = async () => {
     for (;;) await putMany();
   };
-  await expect(fill()).rejects.toThrow('database space exceeded');
+  await expect(fill()).rejects.toThrow(/the memory of the member m1 is full.*database space exceeded/);
+  const client = connect(url(large));
+  const refusal = await client.keys('k').put('more', 1).catch((error: unknown) => error);
+  await client.close();
+  expect(refusal).toMatchObject({ code: 'NO_SPACE', message: expect.stringContaining('raise its memory limit') });
+  expect(String(refusal)).not.toContain('disk');
   const { problems } = await fetchJson<NodeStatusDocument>(`${url(small)}/v1/status`);
   expect(problems).toContainEqual({
     code: 'MEMORY_LOW',

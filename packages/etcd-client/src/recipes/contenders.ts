@@ -1,4 +1,5 @@
 /** The keys of a lock's contenders (holders and waiters): how they are recognized, and what their values hold. */
+import { ownCopy } from '@synod/core/toolkit';
 import type { CallOptions } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
 import type { Prefix, Stored } from '../keys/ranges.js';
@@ -18,7 +19,7 @@ const leaseName = /^([1-9a-f][0-9a-f]{11,14}|[1-7][0-9a-f]{15})$/;
 
 /** Returns the value of a contender's key. */
 export function encodeContender({ limit, text }: ContenderValue): Uint8Array {
-  return Buffer.from(limit === 1 && !header.test(text) ? text : `\0limit=${limit}\0${text}`);
+  return ownCopy(Buffer.from(limit === 1 && !header.test(text) ? text : `\0limit=${limit}\0${text}`));
 }
 
 /** Reads the value of a contender's key. */

@@ -44,7 +44,8 @@ export class ByteQueue {
   }
 
   #move(capacity: number): void {
-    this.#storage = Buffer.allocUnsafe(capacity);
+    // Not from the pool, because the rest of a message may never arrive.
+    this.#storage = Buffer.allocUnsafeSlow(capacity);
     this.#end = this.bytes.copy(this.#storage);
     this.bytes = this.#storage.subarray(0, this.#end);
   }

@@ -53,9 +53,11 @@ export class Reader {
   /** The upper half of the latest varint, as a signed integer. */
   high = 0;
   readonly #bytes: Uint8Array;
+  readonly #copies: boolean;
 
-  constructor(bytes: Uint8Array, start: number) {
+  constructor(bytes: Uint8Array, start: number, copies = true) {
     this.#bytes = bytes;
+    this.#copies = copies;
     this.position = start;
     this.end = bytes.length;
   }
@@ -87,10 +89,11 @@ export class Reader {
     return end;
   }
 
-  /** Returns a copy of a delimited value. */
+  /** Returns a delimited value: a copy, or else a view. */
   bytes(): Buffer {
     const end = this.endOfDelimited();
-    return Buffer.from(this.#bytes.subarray(this.#skip(end - this.position), end));
+    const view = this.#bytes.subarray(this.#skip(end - this.position), end);
+    return this.#copies ? Buffer.from(view) : Buffer.from(view.buffer, view.byteOffset, view.length);
   }
 
   /** Skips the value that follows a tag. */

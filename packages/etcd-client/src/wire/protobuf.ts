@@ -102,9 +102,10 @@ function writeField(writer: BackwardWriter, field: Field, value: unknown): void 
 }
 
 /**
- * Decodes a message. The result shares no memory with `bytes`. Unknown fields are skipped.
+ * Decodes a message. Unknown fields are skipped.
  *
  * @param factory - Limits the number of nested messages. The default suits requests.
+ * @param copies - Whether fields of bytes are copies from Node's buffer pool. Otherwise they are views of `bytes`.
  * @throws Error when the encoding is malformed.
  */
 export function decode<Name extends MessageName>(
@@ -112,8 +113,9 @@ export function decode<Name extends MessageName>(
   bytes: Uint8Array,
   start = 0,
   factory = new MessageFactory(),
+  copies = true,
 ): Decoded<Wire<Name>> {
-  const reader = new Reader(bytes, start);
+  const reader = new Reader(bytes, start, copies);
   return readMessage(reader, messageType(name), factory, 0) as Decoded<Wire<Name>>;
 }
 

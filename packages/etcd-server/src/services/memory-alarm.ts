@@ -13,9 +13,13 @@ import type { Backend } from './backend.js';
 const pauseMs = { first: 1000, max: 600_000 };
 /** Time between two measurements while there is enough memory and nothing is written, in milliseconds. */
 const calmMs = 2000;
+/** The call that asks a member whether its memory is full. All refused writes share its answer for `reuseMs`. */
+const question = { method: 'isMemoryFull', timeoutMs: 500, reuseMs: 1000 };
 
 /** Raises and clears the alarm of one node. */
 export class MemoryAlarm {
+  /** Stops answering the other members. */
+  readonly close: () => void;
   readonly #backend: Backend;
   readonly #memory: MemoryGauge;
   /** Whether this object raised the active alarm. It does not clear alarms for the quota or from before a restart. */
@@ -33,10 +37,15 @@ export class MemoryAlarm {
   #collectAtMs = 0;
   /** If memory was sufficient at the applied `index`, `tick` skips measuring until `untilMs` or the next log entry. */
   #calm = { index: 0, untilMs: 0 };
+  #fullMember: { readonly name: Promise<string | undefined>; readonly untilMs: number } | undefined;
 
   constructor(backend: Backend, memory: MemoryGauge) {
     this.#backend = backend;
     this.#memory = memory;
+    this.close = backend.kv.node.peers.handleOwn(question.method, () =>
+      Uint8Array.of(memory.shortage()?.isExhausted ? 1 : 0),
+    );
+    backend.findFullMember = () => this.#findFullMember();
   }
 
   tick(nowMs: number): void {
@@ -69,6 +78,25 @@ export class MemoryAlarm {
       this.#isOwn = true;
       void this.#setActive(true);
     } else this.#collect(nowMs, pauseMs.first);
+  }
+
+  /** Asks the members that have an alarm, because the alarm, like that of etcd, does not record its cause. */
+  #findFullMember(): Promise<string | undefined> {
+    const { kv, members } = this.#backend;
+    const nowMs = kv.node.platform.clock.now();
+    if (this.#fullMember !== undefined && nowMs < this.#fullMember.untilMs) return this.#fullMember.name;
+    const names = kv.node
+      .status()
+      .engine.membership.members.filter(({ id }) => this.#backend.hasAlarm('NOSPACE', members.idOf(id)))
+      .map(({ id }) =>
+        kv.node.peers.call(id, question.method, new Uint8Array(0), question.timeoutMs).then(
+          ([isFull]) => (isFull ? members.describe(id).name : undefined),
+          () => undefined,
+        ),
+      );
+    const name = Promise.all(names).then((answers) => answers.find(Boolean));
+    this.#fullMember = { name, untilMs: nowMs + question.reuseMs };
+    return name;
   }
 
   /**

@@ -1,5 +1,6 @@
 /** The protocols of etcd's client port: gRPC with health and reflection, and the JSON gateway. */
 
+import { ownCopy } from '@synod/core/toolkit';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import * as http from 'node:http';
 import type { Socket } from 'node:net';
@@ -224,7 +225,7 @@ function detectProtocol(
     done();
   };
   const onData = (chunk: Buffer): void => {
-    head = Buffer.concat([head, chunk]);
+    head = ownCopy(Buffer.concat([head, chunk]));
     const start = head.toString('latin1', 0, preface.length);
     if (start !== preface && preface.startsWith(start)) return;
     clearTimeout(timer);

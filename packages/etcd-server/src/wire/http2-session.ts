@@ -4,6 +4,7 @@
  * `node:http2` cannot be used: etcd's Go client sends a whole URL as `:authority` in its maintenance calls, and Node
  * resets such requests. It has no option to accept them.
  */
+import { ownCopy } from '@synod/core/toolkit';
 import { randomInt } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { DecodeError } from '@synod/core';
@@ -178,6 +179,7 @@ export class Http2Session implements StreamOwner {
       this.#closeStreams();
     }
     if (this.#isWaiting) this.#receiveLater();
+    else this.#input.retain();
     this.#regulateInput();
   }
 
@@ -265,7 +267,7 @@ export class Http2Session implements StreamOwner {
     this.#block.bytes += part.length === 0 ? emptyFrameBytes : frameHeaderBytes + part.length;
     check(this.#block.bytes <= blockBytesMax, errorCodes.excessiveLoad);
     // A copy, so that small parts do not keep the socket's read buffers alive.
-    if (!(frameFlags & flags.endHeaders)) return void parts.push(Buffer.from(part));
+    if (!(frameFlags & flags.endHeaders)) return void parts.push(ownCopy(part));
     this.#block = undefined;
     // Every block is decoded, even that of a refused stream, because any block can change the header table.
     const list = this.#decoder.decode(parts.length === 0 ? part : Buffer.concat([...parts, part]));

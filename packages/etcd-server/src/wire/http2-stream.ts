@@ -1,4 +1,5 @@
 /** One HTTP/2 stream of a server: its response, under flow control (RFC 9113 §5). */
+import { ownCopy } from '@synod/core/toolkit';
 import type { HeaderList } from './hpack.js';
 import { errorCodes, type FrameWriter, frameTypes } from './http2-frames.js';
 import { borrowedBytesMin } from './large-messages.js';
@@ -82,8 +83,7 @@ export class Http2Stream {
     this.#send();
     const waiting = this.#queue.at(-1);
     // Copy a small buffer that stays queued. It may be a slice of Node's buffer pool, which keeps a whole slab alive.
-    if (waiting !== undefined && waiting.size < Buffer.poolSize)
-      waiting.bytes = new Uint8Array(waiting.bytes);
+    if (waiting !== undefined && waiting.size < Buffer.poolSize) waiting.bytes = ownCopy(waiting.bytes);
     this.#needsDrain ||= this.writableLength >= highWaterBytes;
     return !this.#needsDrain;
   }
