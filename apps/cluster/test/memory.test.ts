@@ -27,9 +27,15 @@ test('writes through another member are refused before the heap of a member is f
   };
   await expect(fill()).rejects.toThrow(/the memory of the member m1 is full.*database space exceeded/);
   const client = connect(url(large));
-  const refusal = await client.keys('k').put('more', 1).catch((error: unknown) => error);
+  const refusal = await client
+    .keys('k')
+    .put('more', 1)
+    .catch((error: unknown) => error);
   await client.close();
-  expect(refusal).toMatchObject({ code: 'NO_SPACE', message: expect.stringContaining('raise its memory limit') });
+  expect(refusal).toMatchObject({
+    code: 'NO_SPACE',
+    message: expect.stringContaining('raise its memory limit'),
+  });
   expect(String(refusal)).not.toContain('disk');
   const { problems } = await fetchJson<NodeStatusDocument>(`${url(small)}/v1/status`);
   expect(problems).toContainEqual({

@@ -1,11 +1,11 @@
 /** The protocols of etcd's client port: gRPC with health and reflection, and the JSON gateway. */
 
-import { ownCopy } from '@synod/core/toolkit';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import * as http from 'node:http';
 import type { Socket } from 'node:net';
 import * as tls from 'node:tls';
 import { SynodError } from '@synod/core';
+import { ownCopy } from '@synod/core/toolkit';
 import { type EtcdServices, methods, type StandardServices } from '@synod/etcd-client/internal/wire';
 import { memoryShare, paceInput, systemScheduler } from '@synod/node/internal';
 import { visitInSlices } from '../slices.js';

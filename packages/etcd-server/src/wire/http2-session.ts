@@ -4,10 +4,11 @@
  * `node:http2` cannot be used: etcd's Go client sends a whole URL as `:authority` in its maintenance calls, and Node
  * resets such requests. It has no option to accept them.
  */
-import { ownCopy } from '@synod/core/toolkit';
+
 import { randomInt } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { DecodeError } from '@synod/core';
+import { ownCopy } from '@synod/core/toolkit';
 import { ByteQueue } from '@synod/etcd-client/internal/wire';
 import { runWhileOpen, schedulerOf, spendCredit, systemScheduler } from '@synod/node/internal';
 import { HeaderDecoder, type HeaderList, headerBytesMax } from './hpack.js';

@@ -11,7 +11,10 @@ const program = join(directory, 'program.mjs');
 const configuration = join(directory, 'node.json');
 const memory = Math.min(totalmem(), process.constrainedMemory() || Infinity) / 2 ** 20;
 const percentage = ((100 * 150.5) / memory).toFixed(5);
-await writeFile(configuration, JSON.stringify({ nodeOptions: { 'max-old-space-size-percentage': percentage } }));
+await writeFile(
+  configuration,
+  JSON.stringify({ nodeOptions: { 'max-old-space-size-percentage': percentage } }),
+);
 // A large `--min-semi-space-size` makes V8 begin with the largest semi-space, whose size can then be read.
 await writeFile(
   program,
@@ -45,7 +48,15 @@ it.each<{ flags?: string; options?: string; lateOptions?: string; resourceLimits
   { resourceLimits, flags: '--max-heap-size=300' },
   { resourceLimits, flags: '--max-old-space-size=300', options: '--max-semi-space-size=64' },
 ])('%j', async ({ flags, options = '', ...rest }) => {
-  const command = [process.execPath, '--min-semi-space-size=128', ...(flags?.split(' ') ?? []), program, JSON.stringify(rest)];
-  const { real, found } = JSON.parse(await new Subprocess(command, { env: { NODE_OPTIONS: options } }).result());
+  const command = [
+    process.execPath,
+    '--min-semi-space-size=128',
+    ...(flags?.split(' ') ?? []),
+    program,
+    JSON.stringify(rest),
+  ];
+  const { real, found } = JSON.parse(
+    await new Subprocess(command, { env: { NODE_OPTIONS: options } }).result(),
+  );
   expect(found).toBe(real);
 });

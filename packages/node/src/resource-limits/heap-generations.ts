@@ -38,7 +38,10 @@ function youngGenerationSize(flags: string, total: number, memory: number): numb
   if (/-(?<!no-)(optimize-for-size|lite-mode)(\s|$)/.test(flags)) return semiSpaces;
   const heap = numberOf(flags, 'max-heap-size');
   const ofWorker = heap === undefined ? resourceLimits.maxYoungGenerationSizeMb : undefined;
-  const derived = Math.min(Math.max((heap ?? memory / 4) * semiSpace.heapShare, semiSpace.min), semiSpace.max);
+  const derived = Math.min(
+    Math.max((heap ?? memory / 4) * semiSpace.heapShare, semiSpace.min),
+    semiSpace.max,
+  );
   const size = given ?? (ofWorker === undefined ? derived : Math.max(1, ofWorker / semiSpaces));
   return semiSpaces * 2 ** Math.ceil(Math.log2(size));
 }

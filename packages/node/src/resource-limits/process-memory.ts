@@ -79,7 +79,13 @@ export function processMemory(): MemoryGauge {
   if (shared !== undefined) return shared;
   // The heap counts as low at 60 % and as exhausted at 75 %. V8 may end a process whose live data exceeds 80 %, and
   // some room must remain, because even deleting keys from the store needs memory.
-  const heap = meter('heap', heapLimit(), isMainThread ? '--max-old-space-size' : "--max-old-space-size or the worker's resourceLimits", 0.6, 0.75);
+  const heap = meter(
+    'heap',
+    heapLimit(),
+    isMainThread ? '--max-old-space-size' : "--max-old-space-size or the worker's resourceLimits",
+    0.6,
+    0.75,
+  );
   const limit = memoryLimit();
   const resident = meter('resident', limit, 'the container or machine', 0.8, 0.9);
   let liveBytes = 0;
