@@ -5,6 +5,7 @@ import * as http from 'node:http';
 import type { Socket } from 'node:net';
 import * as tls from 'node:tls';
 import { SynodError } from '@synod/core';
+import { ownCopy } from '@synod/core/toolkit';
 import { type EtcdServices, methods, type StandardServices } from '@synod/etcd-client/internal/wire';
 import { memoryShare, paceInput, systemScheduler } from '@synod/node/internal';
 import { visitInSlices } from '../slices.js';
@@ -224,7 +225,7 @@ function detectProtocol(
     done();
   };
   const onData = (chunk: Buffer): void => {
-    head = Buffer.concat([head, chunk]);
+    head = ownCopy(Buffer.concat([head, chunk]));
     const start = head.toString('latin1', 0, preface.length);
     if (start !== preface && preface.startsWith(start)) return;
     clearTimeout(timer);
