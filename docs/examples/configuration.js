@@ -19,10 +19,12 @@ console.log('search:', limitOf('search'), 'upload:', limitOf('upload'));
 // #region update
 await limits.update('search', (old) => ({ perMinute: 2 * (old?.perMinute ?? 10) }));
 
-const search = await limits.get('search');
+// Move the stored text, because a schema omits and converts fields.
+const stored = client.keys('limits/', 'text');
+const search = await stored.get('search');
 const { succeeded, revision } = await client.txn({
-  when: [limits.unchanged('search', search)],
-  write: [limits.putting('find', search.value), limits.deleting('search')],
+  when: [stored.unchanged('search', search)],
+  write: [stored.putting('find', search.value), stored.deleting('search')],
 });
 console.log('renamed:', succeeded);
 // #endregion update

@@ -24,6 +24,7 @@ export type { Share } from './jobs/share.js';
 export type {
   Change,
   Changes,
+  ClearOptions,
   Entry,
   Keys,
   ListOptions,

@@ -25,6 +25,8 @@ async function contend(client: Client, name: string, limit: number) {
   return seen;
 }
 
+const refusedClear = { code: 'REFUSED', effect: 'none', message: expect.stringContaining('includeLocks') };
+
 export function locks(it: Define): void {
   it('trap 1: a waiter whose lease was revoked does not get the lock', async (fixture) => {
     // Without the watch on its own key, the waiter learns of the loss only when it is about to take the lock.
@@ -128,7 +130,7 @@ export function locks(it: Define): void {
     await Promise.all([session.close(), ...locks.map((lock) => lock.release())]);
   });
 
-  it('clear ends, and spares them, while new locks keep arriving', async (fixture) => {
+  it('clear refuses and deletes nothing while new locks keep arriving', async (fixture) => {
     const locks = [await fixture.client.lock('busy/0')];
     const client = fixture.intercepted((request, receiver, channel) => {
       if (request.method.method !== 'Txn') return channel.start(request, receiver);
@@ -141,9 +143,42 @@ export function locks(it: Define): void {
     const data = fixture.client.keys('busy/');
     const modRevision = await data.put('data', 1);
     await fixture.client.txn({ write: range(128).map((at) => data.putting(`more${at}`, 1)) });
-    expect(await client.keys('busy/').clear({ when: [data.unchanged('data', { modRevision })] })).toBe(129);
-    expect(await fixture.keysUnder('busy/')).toHaveLength(locks.length);
+    const when = [data.unchanged('data', { modRevision })];
+    await expect(client.keys('busy/').clear({ when })).rejects.toMatchObject(refusedClear);
+    expect(await fixture.keysUnder('busy/')).toHaveLength(129 + locks.length);
+    expect(await client.keys('busy/').clear({ when, includeLocks: true })).toBe(129 + locks.length);
+    expect(await fixture.keysUnder('busy/')).toEqual([]);
     await Promise.all(locks.map((lock) => lock.release()));
+  });
+
+  it('clear spares as many locks as one transaction can, and refuses more', async (fixture) => {
+    const data = fixture.client.keys('many/');
+    await using session = await fixture.client.session();
+    const hold = (name: number) =>
+      fixture.admin.call(
+        'Put',
+        { key: Buffer.from(`many/${name}/${session.id.toString(16)}`), lease: session.id },
+        {},
+      );
+    await Promise.all(range(126).map(hold));
+    const clear = async () => {
+      const modRevision = await data.put('data', 1);
+      return await data.clear({ when: [data.unchanged('data', { modRevision })] });
+    };
+    expect(await clear()).toBe(1);
+    await hold(126);
+    await expect(clear()).rejects.toMatchObject(refusedClear);
+    expect(await fixture.keysUnder('many/')).toHaveLength(128);
+  });
+
+  it('under synod/, clear spares only the keys that name the owners of jobs', async (fixture) => {
+    const keys = fixture.client.keys('synod/');
+    await using session = await fixture.client.session();
+    const owners = ['schedule-authors/cleared', 'schedule-runs/cleared', 'shares/cleared'];
+    for (const key of [...owners, 'cache/cleared', 'scheduler/cleared']) await keys.put(key, 1, { session });
+    for (const key of owners) expect(await fixture.client.keys(`synod/${key}`).clear()).toBe(0);
+    for (const name of ['cache', 'scheduler'])
+      expect(await fixture.client.keys(`synod/${name}/`).clear()).toBe(1);
   });
 
   it('trap 12: data, a service and other locks under a name do not block it', async (fixture) => {

@@ -2,9 +2,11 @@
  * Deletes the data in a range, but not the keys that say who holds a lock. The store cannot delete keys by a pattern,
  * so the client finds the keys to spare, and deletes the ranges between them.
  */
-import { withUnknownEffect } from '@synod/core/toolkit';
 import type { Deadline } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
+import { EtcdError } from '../errors.js';
+import { scheduleKeys } from '../jobs/schedule-record.js';
+import { sharePrefix } from '../jobs/share.js';
 import { isLockKey, type KeyRange, readPages, type Stored } from './ranges.js';
 import { type Compare, operationsMax, revisionIs } from './transaction.js';
 
@@ -14,30 +16,35 @@ export interface Clearing {
   readonly range: KeyRange;
   /** The caller's conditions. */
   readonly conditions: readonly Compare[];
+  /** Whether to spare nothing. */
+  readonly includeLocks: boolean;
   readonly deadline: Deadline;
   /** Returns the error for a condition that is false. */
   conditionFailed(): Error;
 }
 
 /** Number of attempts to delete all data in one revision, while others create keys in the range. */
-const attemptsMax = 3;
+const attemptsMax = 10;
 /** Values of the enums of `Compare`. */
 const leaseTarget = 4;
 const less = 2;
 const noValue = new Uint8Array();
+/** A key with a lease under these prefixes names the owner of a run, of a schedule's expression or of a part of a share. */
+const ownerPrefixes = [scheduleKeys.run, scheduleKeys.author, sharePrefix];
 
-/** Returns the number of deleted keys. They are deleted in one revision, unless the range has many locks or is busy. */
+/** Deletes in one revision, and returns the number of deleted keys. Rejects with `REFUSED` if that is not possible. */
 export async function clearData(clearing: Clearing): Promise<number> {
-  const { range, conditions } = clearing;
-  let deleted = await deleteIf(clearing, [range], [{ ...range, target: leaseTarget, lease: 0n }]);
+  const { range, conditions, includeLocks } = clearing;
+  const hasNoLease = { ...range, target: leaseTarget, lease: 0n };
+  let deleted = await deleteIf(clearing, [range], includeLocks ? [] : [hasNoLease]);
   for (let attempt = 1; deleted === undefined; attempt++) {
+    if (attempt > attemptsMax)
+      throw refusal('others keep creating keys under the prefix, which could be locks');
     const { kvs, revision } = await readKeys(clearing, true);
     const ranges = rangesAround(range, kvs.filter(isSpared));
-    if (attempt > attemptsMax || ranges.length + conditions.length > operationsMax)
-      return await deleteEach(
-        clearing,
-        kvs.filter((kv) => !isSpared(kv)),
-      );
+    // etcd counts the conditions of the nested transaction towards the same limit.
+    if (ranges.length + conditions.length > operationsMax)
+      throw refusal('the prefix has more keys of locks than one transaction can spare');
     const hasNoNewKey = {
       ...revisionIs(range.key, 'createRevision', revision + 1).compare,
       ...range,
@@ -76,9 +83,10 @@ async function readKeys(clearing: Clearing, keysOnly: boolean): Promise<{ kvs: S
   return keysOnly && read.kvs.every(({ lease }) => lease === 0n) ? await readKeys(clearing, false) : read;
 }
 
-/** The keys with a lease under `synod/` name the owners of runs and of the parts of shares. */
 function isSpared(kv: Stored): boolean {
-  return isLockKey(kv) || (kv.lease !== 0n && Buffer.from(kv.key).toString().startsWith('synod/'));
+  if (kv.lease === 0n) return false;
+  const name = Buffer.from(kv.key).toString();
+  return isLockKey(kv) || ownerPrefixes.some((prefix) => name.startsWith(prefix));
 }
 
 /** Returns the parts of a range that remain without the given keys, which are in ascending order. */
@@ -92,21 +100,7 @@ function rangesAround(range: KeyRange, spared: readonly Stored[]): KeyRange[] {
   return [...ranges, { ...range, key }];
 }
 
-async function deleteEach(clearing: Clearing, kvs: readonly Stored[]): Promise<number> {
-  // Each batch checks the conditions, so the keys that they name must stay until the last batch.
-  const nameOf = ({ key = noValue }: Compare) => Buffer.from(key).toString('latin1');
-  const named = new Set(clearing.conditions.map(nameOf));
-  const isNamed = ({ key }: Stored) => named.has(nameOf({ key }));
-  const ordered = [...kvs.filter((kv) => !isNamed(kv)), ...kvs.filter(isNamed)];
-  let deleted = 0;
-  try {
-    // The first batch is the short one, so that the last has room for all named keys.
-    for (let end = ordered.length % operationsMax; end <= ordered.length; end += operationsMax) {
-      const keys = ordered.slice(Math.max(0, end - operationsMax), end).map(({ key }) => ({ key }));
-      deleted += (await deleteIf(clearing, keys, [])) ?? 0;
-    }
-  } catch (error) {
-    throw deleted > 0 ? withUnknownEffect(error) : error;
-  }
-  return deleted;
+function refusal(reason: string): EtcdError {
+  const remedy = 'keep locks under another prefix than data, and call clear({ includeLocks: true })';
+  return new EtcdError('REFUSED', `clear has deleted nothing, because ${reason}: ${remedy}`);
 }

@@ -1,92 +1,120 @@
-/** JSON values that keep the source text of their scalars, so that long numbers are not rounded. */
+/** Parsed JSON values, and how to compare them. */
+/// <reference lib="es2026.json" />
 
-/** A JSON value in which each scalar is still its source text. */
-export type Tree = string | Tree[] | Fields;
-/** A JSON object. */
-export type Fields = Map<string, Tree>;
+/** A JSON value. A number that JavaScript would write differently can be kept as its source text. */
+export type Tree = Scalar | Tree[] | Fields;
+type Scalar = string | number | boolean | null | RawJSON;
+/** A JSON object. Read it with {@link partOf}, because a field can have a name such as `constructor`. */
+export interface Fields {
+  readonly [name: string]: Tree;
+}
 
-/** Matches a string, with the colon after it if it is a name, or another scalar. */
-const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"(\s*:)?|[^\s,:[\]{}"]+/g;
-
-/** Returns the tree of a valid JSON text. */
-export function parse(text: string): Tree {
-  const quoted = text.replace(tokens, (token, colon) => (colon ? token : JSON.stringify(token)));
-  return JSON.parse(quoted, (_name, value: string | object) =>
-    typeof value === 'string' || Array.isArray(value) ? value : new Map(Object.entries(value)),
+/** Returns the tree of a valid JSON text, from which `JSON.stringify` restores every number digit for digit. */
+export function parseExactly(text: string): Tree {
+  const tree: Tree = JSON.parse(text);
+  // A reviver is several times slower, and is not needed for a text that JavaScript has written.
+  if (JSON.stringify(tree) === text) return tree;
+  return JSON.parse(text, (_name, value: unknown, { source }: { source?: string }) =>
+    typeof value === 'number' && source !== undefined && source !== String(value)
+      ? JSON.rawJSON(source)
+      : value,
   );
 }
 
-/** Returns the JSON text of a tree. */
-export function textOf(tree: Tree): string {
-  if (typeof tree === 'string') return tree;
-  return Array.isArray(tree) ? `[${tree.map(textOf).join()}]` : `{${fieldsOf(tree).join()}}`;
+/** Returns whether a tree is a JSON object. */
+export function isFields(tree: Tree | undefined): tree is Fields {
+  return typeof tree === 'object' && tree !== null && !Array.isArray(tree) && !isRaw(tree);
 }
 
-/** Returns the JSON text of each field of an object, with its name. Other values have no fields. */
-export function fieldsOf(tree: Tree): string[] {
-  if (!(tree instanceof Map)) return [];
-  return Array.from(tree, ([name, value]) => `${JSON.stringify(name)}:${textOf(value)}`);
+/** Returns whether a tree is neither an object nor an array. */
+export function isScalar(tree: Tree | undefined): tree is Scalar {
+  return tree !== undefined && (typeof tree !== 'object' || tree === null || isRaw(tree));
+}
+
+/** Returns a field of an object, or an element of an array. */
+export function partOf(tree: Tree | undefined, key: string | number): Tree | undefined {
+  if (typeof key === 'number') return Array.isArray(tree) ? tree[key] : undefined;
+  return isFields(tree) && Object.hasOwn(tree, key) ? tree[key] : undefined;
+}
+
+/** Returns the fields of an object or the elements of an array, with their keys. */
+export function partsOf(tree: Tree | undefined): Iterable<[string | number, Tree]> {
+  if (Array.isArray(tree)) return tree.entries();
+  return isFields(tree) ? Object.entries(tree) : [];
+}
+
+/** Returns a copy of an object or an array in which each part is replaced. A field that gets `undefined` is left out. */
+export function mapParts(tree: Tree, replace: (part: Tree, key: string | number) => Tree | undefined): Tree {
+  if (Array.isArray(tree)) return tree.map((part, at) => replace(part, at) ?? null);
+  if (!isFields(tree)) return tree;
+  const copy = { ...tree };
+  for (const name of Object.keys(copy)) {
+    const replaced = replace(copy[name] ?? null, name);
+    if (replaced === undefined) delete copy[name];
+    else copy[name] = replaced;
+  }
+  return copy;
+}
+
+/** Returns a copy of `fields` in which the named fields are as in `source`, or are missing as they are there. */
+export function withFields(fields: Fields, names: readonly string[], source: Tree): Fields {
+  const all = new Map(Object.entries(fields));
+  for (const name of names) {
+    const part = partOf(source, name);
+    if (part === undefined) all.delete(name);
+    else all.set(name, part);
+  }
+  return Object.fromEntries(all);
+}
+
+/** Returns a tree without the fields that `other` lacks in the same place, at any depth. */
+export function restrictedTo(tree: Tree, other: Tree | undefined): Tree {
+  return mapParts(tree, (part, key) => {
+    const counterpart = partOf(other, key);
+    if (counterpart !== undefined) return restrictedTo(part, counterpart);
+    return isFields(tree) && isFields(other) ? undefined : part;
+  });
+}
+
+/** Returns whether `whole` has all the data of `part` in the same places. Its objects may have further fields. */
+export function contains(whole: Tree | undefined, part: Tree | undefined, isSame = isSameScalar): boolean {
+  if (part === undefined || whole === part) return true;
+  if (isScalar(part)) return isScalar(whole) && isSame(whole, part);
+  if (Array.isArray(part))
+    return (
+      Array.isArray(whole) &&
+      whole.length === part.length &&
+      part.every((each, at) => contains(whole[at], each, isSame))
+    );
+  return (
+    isFields(whole) && Object.keys(part).every((name) => contains(partOf(whole, name), part[name], isSame))
+  );
+}
+
+/** Returns whether `whole` has all the fields and elements of `part`, whatever their values. */
+export function covers(whole: Tree | undefined, part: Tree | undefined): boolean {
+  return contains(whole, part, () => true);
 }
 
 /** Compares values, whatever the order of their fields. */
-export function isEqual(one: Tree | undefined, other: Tree): boolean {
-  if (typeof other === 'string') return one === other;
-  if (Array.isArray(other))
-    return (
-      Array.isArray(one) && one.length === other.length && other.every((each, at) => isEqual(one[at], each))
-    );
-  return (
-    one instanceof Map &&
-    one.size === other.size &&
-    [...other].every(([name, value]) => isEqual(one.get(name), value))
-  );
+export function isEqual(one: Tree | undefined, other: Tree | undefined): boolean {
+  return contains(one, other) && contains(other, one);
 }
 
-/** Adds the fields that only `other` has, at any depth. */
-export function withFieldsOf(tree: Tree, other: Tree | undefined): Tree {
-  if (Array.isArray(tree) && Array.isArray(other))
-    return tree.map((each, at) => withFieldsOf(each, other[at]));
-  if (!(tree instanceof Map && other instanceof Map)) return tree;
-  const fields = new Map(other);
-  for (const [name, value] of tree) fields.set(name, withFieldsOf(value, other.get(name)));
-  return fields;
+/** Returns whether a tree is a number that `JSON.parse` rounds. */
+export function isRounded(tree: Tree | undefined): boolean {
+  return isRaw(tree) && !isSameScalar(tree, Number(tree.rawJSON));
 }
 
-/** Removes the fields that `read` lacks, at any depth. */
-export function withoutHidden(tree: Tree, read: Tree | undefined): Tree {
-  if (Array.isArray(tree) && Array.isArray(read))
-    return tree.map((each, at) => withoutHidden(each, read[at]));
-  if (!(tree instanceof Map && read instanceof Map)) return tree;
-  const shown = [...tree].filter(([name]) => read.has(name));
-  return new Map(shown.map(([name, value]) => [name, withoutHidden(value, read.get(name))]));
+/** `1.0` is the same as `1`, but a long number is not the same as its rounded form. */
+function isSameScalar(one: Scalar, other: Scalar): boolean {
+  if (!isRaw(one) && !isRaw(other)) return one === other;
+  const [first, second] = [JSON.stringify(one), JSON.stringify(other)];
+  const digitsOf = (text: string) => /[1-9](\d*[1-9])?/.exec(text.replace(/\.|e.*/gi, ''))?.[0];
+  return Number(first) === Number(second) && digitsOf(first) === digitsOf(second);
 }
 
-/** Returns whether `stored` has a field that `read` lacks, at any depth. */
-export function hasHidden(stored: Tree | undefined, read: Tree | undefined): boolean {
-  return stored !== undefined && !isEqual(withoutHidden(stored, read), stored);
-}
-
-/** Returns the field that identifies an object, with its value: `id`, or else the first if it is a string or an id. */
-export function idOf(tree: Tree): string | undefined {
-  if (!(tree instanceof Map)) return undefined;
-  const [first = ''] = tree.keys();
-  const name = tree.has('id') ? 'id' : first;
-  const value = tree.get(name);
-  const isId = typeof value === 'string' && (value.startsWith('"') || /(^id|Id|_id)$/.test(name));
-  return isId ? `${JSON.stringify(name)}:${value}` : undefined;
-}
-
-/** Returns the positions of the elements that have each key. */
-export function positionsBy(
-  elements: readonly Tree[],
-  keysOf: (element: Tree, at: number) => readonly string[],
-): Map<string, number[]> {
-  const positions = new Map<string, number[]>();
-  for (const [at, element] of elements.entries())
-    for (const key of keysOf(element, at)) {
-      const all = positions.get(key) ?? [];
-      all.push(at);
-      positions.set(key, all);
-    }
-  return positions;
+function isRaw(tree: Tree | undefined): tree is RawJSON {
+  // The test for the property is much faster than the call.
+  return typeof tree === 'object' && tree !== null && 'rawJSON' in tree && JSON.isRawJSON(tree);
 }
