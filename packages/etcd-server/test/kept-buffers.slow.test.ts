@@ -106,3 +106,8 @@ it.each([
     await new Promise((resolve) => stream.write(Uint8Array.from(bytes), resolve));
   });
 });
+
+it('registrations', async () => {
+  const { client, expectCheap } = await busyStore();
+  await expectCheap((name) => client.register(name, { address: '127.0.0.1:1' }, { ttlMs }));
+});
