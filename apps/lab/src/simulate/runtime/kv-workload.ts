@@ -175,7 +175,8 @@ export class KvWorkload extends StoreWorkload {
   }
 
   #targetOf(client: Client): NodeId {
-    const target = this.#targets.getOrInsertComputed(client.number, () => pick(client.random, client.nodes));
+    const target = this.#targets.get(client.number) ?? pick(client.random, client.nodes);
+    this.#targets.set(client.number, target);
     return target;
   }
 
