@@ -33,7 +33,7 @@ const first = machine({
 const second = machine({
   previous: first,
   initial: { ...first.initial, counters: new Map() },
-  migrate: (old) => ({ ...old, counters: new Map(Object.entries(old.counters)) }),
+  migrate: { counters: (old) => new Map(Object.entries(old.counters)) },
   timers,
   commands: {
     increment(state, { call, counter }, context) {
