@@ -41,25 +41,28 @@ export class ReadBarriers {
   round = 0;
   /** Reads that are not assigned to a round yet. */
   waiting: Reader[] = [];
-  /** Batches whose round is not confirmed yet, oldest first. */
+  /** Batches whose round is not confirmed yet, oldest first. Only the methods below may change it. */
   batches: ReadBatch[] = [];
   /** Reads of this node's callers that were not forwarded yet. */
   unforwarded: ReadContext[] = [];
   #forwarded: ForwardedReads[] = [];
   #requests = 0;
+  /** Numbers of the reads in `batches` and in `#forwarded`. */
+  #batchedCount = 0;
+  #forwardedCount = 0;
 
   /** Exposes the private fields for writing or reading a checkpoint. */
   visitFields(visit: FieldVisitor): void {
     this.#forwarded = visit(this.#forwarded);
     this.#requests = visit(this.#requests);
+    // The counts are derived, and not part of a checkpoint.
+    this.#batchedCount = this.batches.reduce((sum, { readers }) => sum + readers.length, 0);
+    this.#forwardedCount = this.#forwarded.reduce((sum, { contexts }) => sum + contexts.length, 0);
   }
 
   /** Number of pending reads. */
   get pending(): number {
-    let pending = this.waiting.length + this.unforwarded.length;
-    for (const batch of this.batches) pending += batch.readers.length;
-    for (const forwarded of this.#forwarded) pending += forwarded.contexts.length;
-    return pending;
+    return this.waiting.length + this.unforwarded.length + this.#batchedCount + this.#forwardedCount;
   }
 
   /**
@@ -70,6 +73,7 @@ export class ReadBarriers {
   startRound(round: number, index: LogIndex): void {
     invariant(this.waiting.length > 0, 'a read round must contain at least one read');
     this.batches.push({ round, index, readers: this.waiting });
+    this.#batchedCount += this.waiting.length;
     this.waiting = [];
   }
 
@@ -80,27 +84,33 @@ export class ReadBarriers {
   restart(): void {
     this.waiting = [...this.batches.flatMap(({ readers }) => readers), ...this.waiting];
     this.batches = [];
+    this.#batchedCount = 0;
   }
 
   /** Removes and returns the batches that a confirmed round covers. */
   confirm(round: number): readonly ReadBatch[] {
     let count = 0;
     while ((this.batches[count]?.round ?? Number.POSITIVE_INFINITY) <= round) count++;
-    return this.batches.splice(0, count);
+    const confirmed = this.batches.splice(0, count);
+    for (const { readers } of confirmed) this.#batchedCount -= readers.length;
+    return confirmed;
   }
 
   /** Moves the reads that are not forwarded yet into a new request and returns its number. */
   forward(): number {
     this.#requests++;
     this.#forwarded.push({ request: this.#requests, contexts: this.unforwarded, silentTicks: 0 });
+    this.#forwardedCount += this.unforwarded.length;
     this.unforwarded = [];
     return this.#requests;
   }
 
   /** Removes and returns the reads of a forwarded request that was answered. */
   answered(request: number): readonly ReadContext[] {
-    const position = this.#forwarded.findIndex((reads) => reads.request === request);
-    return position < 0 ? [] : (this.#forwarded.splice(position, 1)[0]?.contexts ?? []);
+    const position = positionOfRequest(this.#forwarded, request);
+    const contexts = position < 0 ? [] : (this.#forwarded.splice(position, 1)[0]?.contexts ?? []);
+    this.#forwardedCount -= contexts.length;
+    return contexts;
   }
 
   /** Counts one tick, and removes and returns the forwarded reads that have waited longer than `ticks`. */
@@ -110,6 +120,7 @@ export class ReadBarriers {
       if (++reads.silentTicks > ticks) for (const context of reads.contexts) expired.push(context);
     }
     if (expired.length > 0) this.#forwarded = this.#forwarded.filter((reads) => reads.silentTicks <= ticks);
+    this.#forwardedCount -= expired.length;
     return expired;
   }
 
@@ -117,6 +128,7 @@ export class ReadBarriers {
   takeForwarded(): readonly ReadContext[] {
     const contexts = [...this.#forwarded.flatMap((reads) => reads.contexts), ...this.unforwarded];
     this.#forwarded = [];
+    this.#forwardedCount = 0;
     this.unforwarded = [];
     return contexts;
   }
@@ -128,4 +140,15 @@ export class ReadBarriers {
     this.waiting = [];
     return readers;
   }
+}
+
+/** Returns the position of a request in a list that is in ascending order of requests, or -1 if it is not there. */
+export function positionOfRequest(list: readonly { readonly request: number }[], request: number): number {
+  let [start, end] = [0, list.length];
+  while (start < end) {
+    const middle = (start + end) >>> 1;
+    if ((list[middle]?.request ?? request) < request) start = middle + 1;
+    else end = middle;
+  }
+  return list[start]?.request === request ? start : -1;
 }

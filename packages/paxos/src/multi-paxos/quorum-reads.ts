@@ -10,9 +10,8 @@
  * membership entry, so the highest reported slot is at least the slot of that entry. The node therefore learns of the
  * change while it waits, and then starts the read again with the new members.
  */
-import type { LogIndex, NodeId, ReadContext } from '@synod/core';
 import type { VotesAnswer, VotesRequest } from './messages.js';
-import type { QuorumRound } from './quorum-rounds.js';
+import { type QuorumRound, throughOf } from './quorum-rounds.js';
 import { ignore, report } from './roles.js';
 import type { PaxosState } from './state.js';
 
@@ -20,19 +19,9 @@ import type { PaxosState } from './state.js';
 export function requestLastVotes(state: PaxosState): void {
   const { quorumReads, quorums, slots, id } = state;
   if (quorumReads.waiting.length === 0) return;
-  const request = ++quorumReads.requests;
-  const answers = new Map<NodeId, LogIndex>();
+  const round = quorumReads.startRound(state.memberships.latest.index);
+  const { request, answers } = round;
   if (quorums.isVoter(id)) answers.set(id, slots.lastIndex);
-  const round: QuorumRound = {
-    request,
-    contexts: quorumReads.waiting,
-    answers,
-    membershipIndex: state.memberships.latest.index,
-    through: undefined,
-    ticks: 0,
-  };
-  quorumReads.waiting = [];
-  quorumReads.rounds.push(round);
   for (const to of state.peers) {
     if (!quorums.isVoter(to)) continue;
     const { promised: ballot, startNumber } = state;
@@ -58,7 +47,7 @@ export function receiveVotesRequest(
 
 /** Handles a voter's answer. */
 export function receiveVotesAnswer(state: PaxosState, message: VotesAnswer): void {
-  const round = state.quorumReads.rounds.find(({ request }) => request === message.request);
+  const round = state.quorumReads.roundOf(message.request);
   if (message.startNumber !== state.startNumber || round === undefined || round.through !== undefined)
     return ignore(
       state,
@@ -79,32 +68,18 @@ function countAnswers(state: PaxosState, round: QuorumRound): void {
   // members, so the current voters may have no votes in those slots.
   let through = round.membershipIndex;
   for (const [voter, last] of round.answers) if (quorums.isVoter(voter) && last > through) through = last;
-  round.through = through;
+  state.quorumReads.answered(round, through);
 }
 
 /** Answers reads whose slots are all decided, and restarts reads whose membership has changed. */
 export function answerQuorumReads(state: PaxosState): void {
   const { quorumReads, commitIndex, memberships, outbox } = state;
-  if (quorumReads.rounds.length === 0) return;
-  const left: QuorumRound[] = [];
-  for (const round of quorumReads.rounds) {
-    const isChanged = memberships.latest.index !== round.membershipIndex;
-    if (isChanged) quorumReads.waiting = quorumReads.waiting.concat(round.contexts);
-    else if (round.through === undefined || round.through > commitIndex) left.push(round);
-    else {
-      report(state, { type: 'readConfirmed', index: round.through, reads: round.contexts.length });
-      for (const context of round.contexts) outbox.answer({ context, index: round.through });
-    }
+  const [oldest] = quorumReads.rounds;
+  if (oldest === undefined) return;
+  if (oldest.membershipIndex !== memberships.latest.index) quorumReads.restart();
+  for (const round of quorumReads.takeDecided(commitIndex)) {
+    const index = throughOf(round);
+    report(state, { type: 'readConfirmed', index, reads: round.contexts.length });
+    for (const context of round.contexts) outbox.answer({ context, index });
   }
-  quorumReads.rounds = left;
-}
-
-/** Counts one tick, and removes and returns the reads that have waited longer than an election timeout. */
-export function expireQuorumReads({ quorumReads, settings }: PaxosState): readonly ReadContext[] {
-  const expired: ReadContext[] = [];
-  for (const round of quorumReads.rounds)
-    if (++round.ticks > settings.electionTicks) for (const context of round.contexts) expired.push(context);
-  if (expired.length > 0)
-    quorumReads.rounds = quorumReads.rounds.filter(({ ticks }) => ticks <= settings.electionTicks);
-  return expired;
 }
