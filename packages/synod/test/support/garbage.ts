@@ -1,4 +1,4 @@
-/** Tells whether anything still refers to an object. */
+/** Tells what is still referred to. */
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -7,7 +7,17 @@ import { runInNewContext } from 'node:vm';
 export async function isRetained(reference: WeakRef<object>): Promise<boolean> {
   // A WeakRef keeps its object until the end of the turn in which it was last read.
   await setImmediate();
+  collectGarbage();
+  return reference.deref() !== undefined;
+}
+
+/** Returns the bytes of the heap that survive a full garbage collection. */
+export function retainedBytes(): number {
+  collectGarbage();
+  return process.memoryUsage().heapUsed;
+}
+
+function collectGarbage(): void {
   setFlagsFromString('--expose-gc');
   runInNewContext('gc()');
-  return reference.deref() !== undefined;
 }
