@@ -11,13 +11,17 @@ const initial = {
   users: new Map(Array.from({ length: 1000 }, (_, id) => [id, { role: 'member', isOwner: id === 700 }])),
 };
 type State = Partial<typeof initial> & { total?: number };
-type Change = Partial<Pick<MachineDefinition<State, never, never, State>, 'initial' | 'migrate' | 'migrateAll'>>;
+type Query = (state: State) => unknown;
+type Change = Partial<
+  Pick<MachineDefinition<State, never, never, State>, 'initial' | 'migrate' | 'migrateAll'>
+>;
 
 const first = machine({ initial: initial as State, commands: {} });
 const after = (previous: Machine<State, unknown>, change: Change) =>
   machine({ previous, initial: initial as State, commands: {}, ...change });
 const { committed } = replicas(first).state;
-const migrated = (next: Machine<State, unknown>) => new Versions(next).migrate(committed.root.state, 1, next.version);
+const migrated = (next: Machine<State, unknown>) =>
+  new Versions(next).migrate(committed.root.state, 1, next.version);
 
 const { price: _, ...withoutPrice } = initial;
 const promote = ({ users = initial.users }: State) => {
@@ -35,13 +39,13 @@ describe('a query before the activation', () => {
     owners: ({ users }) => [...(users?.values() ?? [])].filter(({ role }) => role === 'owner').length,
     keys: (state) => Object.keys(state),
     all: (state) => state,
-  } satisfies Record<string, (state: State) => unknown>;
+  } satisfies Record<string, Query>;
   const allReads = 'name price hasPrice total owners keys all';
 
   /** Returns the names of the queries that wait. Checks that the others get the answer of the migrated state. */
   function waitingOn(next: Machine<State, unknown>): string {
     const state = new MachineState(next, committed);
-    const waiting = Object.entries(queries).filter(([, query]) => {
+    const waiting = Object.entries<Query>(queries).filter(([, query]) => {
       try {
         expect(state.read(query)).toEqual(query(next.previous ? migrated(next) : {}));
         return false;
@@ -57,8 +61,16 @@ describe('a query before the activation', () => {
     ['nothing', {}, ''],
     ['a new key', { initial: { ...initial, total: 7 } }, 'total keys all'],
     ['one record of a thousand', { migrate: { users: promote } }, 'owners keys all'],
-    ['a key, depending on another', { migrate: { name: (old) => `${promote(old).get(700)?.role}` } }, 'name keys all'],
-    ['a removal', { initial: withoutPrice, migrate: { price: () => undefined as never } }, 'price hasPrice keys all'],
+    [
+      'a key, depending on another',
+      { migrate: { name: (old) => `${promote(old).get(700)?.role}` } },
+      'name keys all',
+    ],
+    [
+      'a removal',
+      { initial: withoutPrice, migrate: { price: () => undefined as never } },
+      'price hasPrice keys all',
+    ],
     ['the whole state', { migrateAll: (old) => old }, allReads],
   ])('waits only if it reads what is declared: %s', (_, change, waiting) => {
     const second = after(first, change);

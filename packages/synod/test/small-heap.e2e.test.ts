@@ -35,6 +35,14 @@ it('reads may take more than a quarter of a heap that has room', async () => {
   expect(await outcomesOf('small-heap-reads', 256)).toEqual({ fitting: ['ok'], flood: ['ok', 'OVERLOADED'] });
 });
 
+it('idempotency keys are refused before they fill the heap, and the first is still known', async () => {
+  expect(await outcomesOf('small-heap-keys', 64)).toEqual({
+    refusal: 'OVERLOADED',
+    first: 1,
+    withoutKey: true,
+  });
+});
+
 it('oversized copies and floods of calls are refused', async () => {
   expect(await outcomesOf('small-heap')).toEqual({
     input: 'TOO_LARGE',
