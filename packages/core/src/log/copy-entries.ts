@@ -2,8 +2,6 @@
 import type { Bytes } from '../encoding/bytes.js';
 import type { Entry } from './entry.js';
 
-export { ownCopy } from '../encoding/bytes.js';
-
 /** Copies share one allocation up to this size. A copy that is still in use keeps its whole block alive. */
 const blockBytesMax = 262_144;
 
