@@ -64,8 +64,6 @@ interface Barrier {
   readonly reads: readonly number[];
   /** Time at which the first of these reads was requested. */
   readonly askedMs: number;
-  /** Whether the engine has confirmed the barrier, which it does only after the state machine has reached it. */
-  isReady: boolean;
 }
 
 /** State of the state machine. */
@@ -87,6 +85,8 @@ export class Reads {
   readonly #calls: CallTable<ReadCall>;
   readonly #queued: Record<ReadMode, number[]> = { index: [], lease: [], quorum: [] };
   readonly #barriers = new Map<ReadContext, Barrier>();
+  /** The barriers that the engine has confirmed, which it does only after the state machine has reached them. */
+  readonly #confirmed = new Set<ReadContext>();
   /** Time at which the first queued read of each mode was requested. */
   readonly #queuedMs: Record<ReadMode, number> = { index: 0, lease: 0, quorum: 0 };
   #lastContext = 0;
@@ -186,7 +186,7 @@ export class Reads {
       this.#queued[mode] = [];
       if (reads.length === 0 && !isProbe) continue;
       const context = ++this.#lastContext;
-      this.#barriers.set(context, { reads, askedMs: this.#queuedMs[mode], isReady: false });
+      this.#barriers.set(context, { reads, askedMs: this.#queuedMs[mode] });
       if (reads.length > 0) this.counts.readBarriers++;
       engine.step({ type: 'read', context, mode });
     }
@@ -195,29 +195,25 @@ export class Reads {
 
   /** Processes confirmed barriers. */
   ready(confirmed: readonly ReadReady[]): void {
-    for (const { context } of confirmed) {
-      const barrier = this.#barriers.get(context);
-      if (barrier !== undefined) barrier.isReady = true;
-    }
+    for (const { context } of confirmed) if (this.#barriers.has(context)) this.#confirmed.add(context);
   }
 
   /** Answers the reads whose barrier the state machine has reached, unless `gate` delays them. */
   answer(gate: { allowsReads(): boolean }): void {
-    if (this.#barriers.size === 0) return;
-    for (const [context, { isReady, reads, askedMs }] of this.#barriers) {
-      if (!isReady) continue;
+    if (this.#confirmed.size === 0) return;
+    for (const context of this.#confirmed) {
       if (!gate.allowsReads()) return;
-      this.#barriers.delete(context);
+      const barrier = this.#take(context);
+      if (barrier === undefined) continue;
       this.completedBarriers++;
-      if (askedMs > this.freshMs) this.freshMs = askedMs;
-      for (const read of reads) this.#calls.take(read)?.answer();
+      if (barrier.askedMs > this.freshMs) this.freshMs = barrier.askedMs;
+      for (const read of barrier.reads) this.#calls.take(read)?.answer();
     }
   }
 
   refused(context: ReadContext, refusal: Refusal): void {
-    const barrier = this.#barriers.get(context);
+    const barrier = this.#take(context);
     if (barrier === undefined) return;
-    this.#barriers.delete(context);
     const error = refusalError(refusal);
     for (const read of barrier.reads) this.#calls.take(read)?.reject(error);
   }
@@ -226,7 +222,7 @@ export class Reads {
     this.#calls.tick();
     for (const [context, { reads, askedMs }] of this.#barriers) {
       if (reads.length === 0 && this.#clock.now() - askedMs < probeMsMax) continue;
-      if (reads.every((read) => this.#calls.get(read) === undefined)) this.#barriers.delete(context);
+      if (reads.every((read) => this.#calls.get(read) === undefined)) this.#take(context);
     }
   }
 
@@ -234,7 +230,15 @@ export class Reads {
   endAll(error: SynodError): void {
     for (const mode of modes) this.#queued[mode] = [];
     this.#barriers.clear();
+    this.#confirmed.clear();
     for (const { reject } of this.#calls.takeAll()) reject(error);
+  }
+
+  #take(context: ReadContext): Barrier | undefined {
+    const barrier = this.#barriers.get(context);
+    this.#barriers.delete(context);
+    this.#confirmed.delete(context);
+    return barrier;
   }
 }
 
