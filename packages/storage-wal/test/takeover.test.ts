@@ -241,14 +241,17 @@ it('the start fails if a full disk keeps the last segment aside, so that the log
   expect(await storedEntries()).toEqual([entryOf(1)]);
 });
 
-it.each(['wal/copy.tmp', 'reserve'])('deleting %s makes room for the name of the segment', async (path) => {
-  await openAsOwner();
-  await nodeFileSystem(directory).rename(segment, `${segment}.aside`);
-  await writeFile(join(directory, 'wal/copy.tmp'), 'half a copy');
-  const fileSystem = withCostlyRename(async () => !existsSync(join(directory, path)));
-  await fencePreviousOwner(fileSystem, 'ended');
-  expect(await fileSystem.list('wal')).toEqual(['00000001.log']);
-});
+it.each(['wal/synod-copy.tmp', 'reserve'])(
+  'deleting %s makes room for the name of the segment',
+  async (path) => {
+    await openAsOwner();
+    await nodeFileSystem(directory).rename(segment, `${segment}.aside`);
+    await writeFile(join(directory, 'wal/synod-copy.tmp'), 'half a copy');
+    const fileSystem = withCostlyRename(async () => !existsSync(join(directory, path)));
+    await fencePreviousOwner(fileSystem, 'ended');
+    expect(await fileSystem.list('wal')).toEqual(['00000001.log']);
+  },
+);
 
 it.each([1, 2])(
   'a successor that pauses after opening %i files keeps the entries of the next one',

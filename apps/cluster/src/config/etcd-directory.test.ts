@@ -1,6 +1,7 @@
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
 import { writeMemberFile } from '@synod/node/internal';
+import { openWalDirectory } from '@synod/storage-wal';
 import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, test, vi } from 'vitest';
 import { readFlags } from './flags.js';
@@ -16,7 +17,7 @@ async function start(data: string, ...more: string[]) {
 }
 
 async function addOwnData(data: string): Promise<void> {
-  await fs.mkdir(path.join(data, 'wal'));
+  await (await openWalDirectory(data)).close();
   const members = [{ id: 'a', address: 'ws://127.0.0.1:2380' }];
   await writeMemberFile(data, { id: 'a', cluster: 'c', engine: 'raft', founders: ['a'], index: 0, members });
 }
@@ -64,7 +65,7 @@ test('a member that is moved into a used directory is refused until it is moved 
 test('a member that is moved into a directory without its log is not ignored', async () => {
   const data = await temporaryDirectory('member');
   await addOwnData(data);
-  await fs.rmdir(path.join(data, 'wal'));
+  for (const name of ['wal', 'identity']) await fs.rm(path.join(data, name), { recursive: true });
   await addEtcdData(data, 'restored');
   await expect(start(data)).rejects.toMatchObject({ code: 'ETCD_DATA_CONFLICT' });
   expect(await fs.readdir(path.join(data, 'member'))).toEqual(['db']);
@@ -80,10 +81,21 @@ test('an interrupted import is completed, although an earlier start has recorded
   expect(await start(data)).toContain('member.old');
 });
 
-test('a node with --id does not start empty beside the data of etcd', async () => {
+test('a node with --id does not start empty beside the data of etcd, even with a volume for its log', async () => {
   const data = await temporaryDirectory('member');
+  await fs.mkdir(path.join(data, 'wal'));
   await addEtcdData(data, 'restored');
   const started = start(data, '--id', 'a', '--cluster', 'c', '--peers', 'a=ws://127.0.0.1:2380');
   await expect(started).rejects.toMatchObject({ code: 'ETCD_DATA_CONFLICT' });
-  expect(await fs.readdir(data)).toEqual(['member']);
+  expect(await fs.readdir(data)).toEqual(['member', 'wal']);
+});
+
+test('--auto-tls replaces no key that was in the directory before the first start', async () => {
+  const data = await temporaryDirectory('member');
+  const key = path.join(data, 'fixtures', 'client', 'key.pem');
+  await fs.mkdir(path.dirname(key), { recursive: true });
+  await fs.writeFile(key, 'of the application');
+  const started = start(data, '--auto-tls', '--listen-client-urls', 'https://localhost:2379');
+  await expect(started).rejects.toThrow('contains fixtures');
+  expect(await fs.readFile(key, 'utf8')).toBe('of the application');
 });

@@ -32,7 +32,8 @@ const explanation =
 export async function checkEtcdDirectory(data: string, canImport: boolean): Promise<void> {
   const member = path.join(data, 'member');
   if (!(await hasEntries(member))) return;
-  const hasLog = await exists(path.join(data, 'wal'));
+  // The folder `wal` shows nothing, because it may be an empty volume.
+  const hasLog = await exists(path.join(data, 'identity'));
   // Saved members prevent the import, even if the log has been deleted.
   const hasRun = hasLog || (await readMemberFile(data)) !== undefined;
   if (hasLog && !(await exists(path.join(data, recordName)))) return;

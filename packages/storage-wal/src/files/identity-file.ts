@@ -31,7 +31,7 @@ import { parseIncarnation, parseNodeId, readNodeId } from '@synod/core/toolkit';
 import { isOutOfSpace, StorageClosedError, StorageFailedError } from '../errors.js';
 import type { InspectedIdentity as Identity } from '../inspect/inspection.js';
 import { replaceFile } from './file-operations.js';
-import { writeMark } from './marks.js';
+import { isMarkName, writeMark } from './marks.js';
 import {
   type FileFormat,
   openHeaderFile,
@@ -181,7 +181,7 @@ export class IncarnationFile implements IncarnationRegister {
   }
 
   async mark(name: string, text: string | undefined): Promise<void> {
-    if (!/^[a-z0-9-]{1,64}$/.test(name)) {
+    if (!isMarkName(name)) {
       throw new InvalidArgumentError(
         `the name of the mark is ${JSON.stringify(name)}: it must be 1 to 64 lower-case letters, digits or hyphens`,
       );

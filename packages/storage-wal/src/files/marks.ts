@@ -9,8 +9,17 @@ import { readWhole, replaceFile, rootDirectory } from './file-operations.js';
 import { type FileFormat, openHeaderFile, sealHeader } from './sealed-header.js';
 
 const markFormat: FileFormat = { kind: 'synod-mark', version: 1 };
-/** End of the name of a mark's file. */
-export const markSuffix = '.mark';
+const markSuffix = '.mark';
+
+/** Returns whether a mark can have this name. */
+export function isMarkName(name: string): boolean {
+  return /^[a-z0-9-]{1,64}$/.test(name);
+}
+
+/** Returns whether a name in the root directory of the storage is that of a mark's file. */
+export function isMarkFile(name: string): boolean {
+  return name.endsWith(markSuffix) && isMarkName(name.slice(0, -markSuffix.length));
+}
 
 /** Durably sets a mark, or removes it if `text` is `undefined`. */
 export async function writeMark(
@@ -34,7 +43,7 @@ export async function readMarks(
   names: readonly string[],
 ): Promise<Map<string, string>> {
   const marks = new Map<string, string>();
-  for (const path of names.filter((name) => name.endsWith(markSuffix)).sort())
+  for (const path of names.filter(isMarkFile).sort())
     marks.set(path.slice(0, -markSuffix.length), await readText(fileSystem, path));
   return marks;
 }

@@ -7,7 +7,7 @@ import { walDirectory } from './segment.js';
 /** Ends the name of the last segment while it is copied. */
 export const asideSuffix = '.aside';
 /** Name of a copy until it is complete. */
-export const copyName = `copy${temporarySuffix}`;
+export const copyName = `synod-copy${temporarySuffix}`;
 
 /** Deletes a segment that was put aside if its copy is complete, and otherwise gives it its name back. */
 export async function restoreLastSegment(fileSystem: FileSystem): Promise<void> {
