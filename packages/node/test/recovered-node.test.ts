@@ -2,7 +2,7 @@
 import type { NodeId } from '@synod/core';
 import { createMembership } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { formerEpochsMark } from '../src/identity/epoch.js';
+import { formerEpochsMark, formerMembersMark } from '../src/identity/epoch.js';
 import { AddressedNodes, addressOf } from './addressed-nodes.js';
 import { Counter } from './counter.js';
 import { engineNames } from './engines.js';
@@ -11,10 +11,12 @@ const three = ['a', 'b', 'c'];
 
 /** Stops a node, and stores what `recoverQuorum` stores. `backup.slow.test.ts` tests that function. */
 async function recover(nodes: AddressedNodes, id: NodeId): Promise<void> {
-  const { epoch } = nodes.node(id);
+  const { epoch, members } = nodes.node(id);
+  const former = members.known().members;
   const storage = await nodes.copyOfIdentity(id);
   nodes.wipe(id);
   await storage.incarnations.mark?.(formerEpochsMark, JSON.stringify([epoch]));
+  await storage.incarnations.mark?.(formerMembersMark, JSON.stringify(former));
   await storage.incarnations.admit({ id, founders: three, epoch: '1-0123456789abcdef' });
   const position = { index: 100, term: 1 };
   const writer = await storage.beginSnapshot({ ...position, membership: createMembership([id]) });
@@ -48,6 +50,54 @@ describe.each(engineNames)('with %s', (engine) => {
     nodes.launch('a', 'none', []);
     await nodes.pass(100);
     expect(nodes.failures.get('a')).toBe('RECOVERY_REFUSED');
+  });
+
+  it('a recovered node does not start beside a majority that cannot reach it yet', async () => {
+    const nodes = await found();
+    await recover(nodes, 'a');
+    nodes.reaches = (_, to) => to !== 'a';
+    nodes.launch('a', 'none', []);
+    await nodes.pass(5000);
+    nodes.reaches = () => true;
+    await expectServing(nodes, ['b', 'c']);
+    expect(nodes.failures.get('a')).toBe('RECOVERY_REFUSED');
+  });
+
+  /** Recovers `a` while `b` and `c` run, but cannot elect a leader. */
+  async function recoverWithoutLeader(): Promise<AddressedNodes> {
+    const nodes = await found();
+    await recover(nodes, 'a');
+    nodes.isMute = (id) => id !== 'a';
+    await nodes.pass(2000);
+    nodes.launch('a', 'none', []);
+    await nodes.pass(8000);
+    expect(nodes.failures.size).toBe(0);
+    expect(nodes.node('a').status().reason).toContain('former cluster has answered (b, c)');
+    return nodes;
+  }
+
+  it('a recovered node waits for a majority without a leader, which then continues', async () => {
+    const nodes = await recoverWithoutLeader();
+    nodes.isMute = () => false;
+    await expectServing(nodes, ['b', 'c']);
+    expect(nodes.failures.get('a')).toBe('RECOVERY_REFUSED');
+  });
+
+  it('a recovered node serves once such a majority is stopped', async () => {
+    const nodes = await recoverWithoutLeader();
+    nodes.crash('c');
+    await expectServing(nodes, ['a']);
+  });
+
+  it('a learner whose voters are lost does not prevent the recovery', async () => {
+    const nodes = await found();
+    await nodes.join('d', 'a', 'learner');
+    await nodes.write('d');
+    await recover(nodes, 'a');
+    for (const id of ['b', 'c']) nodes.crash(id);
+    await nodes.pass(2000);
+    nodes.launch('a', 'none', []);
+    await expectServing(nodes, ['a']);
   });
 
   it('old nodes that return stop for good, and do not stop the recovered node at its restart', async () => {
