@@ -1,4 +1,4 @@
-/** A restored store does not know what happened after its backup. Locks wait, and schedules do not repeat. */
+/** A restored store does not know what happened after its backup. Locks and runs wait, and schedules do not repeat. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -39,7 +39,7 @@ async function restoredStore(
 }
 
 describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
-  it('locks, elections and shares wait for their TTL, and leases do not', async () => {
+  it('locks, elections, shares and runs wait for their TTL, and leases do not', async () => {
     const { client, restoredAtMs, skip, warnings } = await restoredStore(engine);
     await (await client.session({ ttlMs: 3_600_000 })).close();
     expect(warnings).toEqual([]);
@@ -52,10 +52,19 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
       client.tryLock('try', options).then((lock) => lock && note()),
       client.lead('election', note, options),
       client.share('share', ['part'], note, options),
+      client.schedule('yearly', '@yearly', note, options).then((schedule) => schedule.trigger()),
     ]);
-    await vi.waitUntil(() => times.length === 4, 10_000);
+    await vi.waitUntil(() => times.length === 5, 10_000);
     // Timers can fire slightly early.
     expect(Math.min(...times)).toBeGreaterThan(restoredAtMs + 29_990);
+  });
+
+  it('runs that may overlap do not wait', async () => {
+    const { client, warnings } = await restoredStore(engine);
+    const work = vi.fn();
+    await (await client.schedule('yearly', '@yearly', work, { overlap: 'allowAll' })).trigger();
+    await vi.waitUntil(() => work.mock.calls.length > 0, 10_000);
+    expect(warnings).toEqual([]);
   });
 
   it('a lock with a short TTL waits too, and the diagnosis says why', async () => {
@@ -77,7 +86,9 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
     const nightly = `${at.getUTCMinutes()} ${at.getUTCHours()} * * *`;
     const work = vi.fn();
     const schedule = (client: Client) => client.schedule('invoices', nightly, work, {});
-    const { client } = await restoredStore(engine, 3_700_000, schedule);
+    const { client, skip } = await restoredStore(engine, 3_700_000, schedule);
+    // The runs of a daily job wait for five minutes after the restore.
+    skip(300_000);
     const invoices = await schedule(client);
     const counts = async () => (await invoices.status()).counts;
     await expect.poll(counts, { timeout: 10_000 }).toMatchObject({ missed: 1, succeeded: 0 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Timetable } from './timetable.js';
+import { parseTimetable, Timetable } from './timetable.js';
 
 it.each([
   [
@@ -22,3 +22,34 @@ it.each(['61 * * * *', '0 0 30 2 *', '* * *', '', '2027-01-01T00:00:00', '@reboo
     expect(() => new Timetable({ expression, timeZone: 'UTC' })).toThrow(/is not valid .*give minute/);
   },
 );
+
+it.each([
+  ['0 12 * * ? *', 'AWS'],
+  ['0 18 ? * MON-FRI *', 'AWS'],
+  ['30 8 1 * ? 2030', 'AWS'],
+  ['cron(0 12 * * ? *)', 'AWS'],
+  ['? 3 * * *', 'neither the day nor the weekday'],
+  ['0 0 12 ? * 6', 'Quartz'],
+  ['0 0 12 ? * MON,6', 'Quartz'],
+  [' 0 0 12  ? * 2-6 *', 'Quartz'],
+  ['0 0 12 ? * 6L', 'Quartz'],
+  ['0 0 12 ? * 6#3', 'Quartz'],
+])('refuses "%s", which another scheduler reads differently', (expression, cause) => {
+  expect(() => parseTimetable({ expression, timeZone: 'UTC' })).toThrow(cause);
+});
+
+it.each([
+  ['0 12 ? * 5', '01-08'],
+  ['0 12 9 * ?', '01-09'],
+  ['0 0 12 9 * ?', '01-09'],
+  ['0 0 12 * * 6', '01-09'],
+  ['0 0 12 ? * FRI', '01-08'],
+  ['0 0 12 ? * FRI#3', '01-15'],
+])('accepts "%s", which has only one meaning', (expression, day) => {
+  const first = parseTimetable({ expression, timeZone: 'UTC' }).after(Date.parse('2027-01-04'));
+  expect(first).toBe(Date.parse(`2027-${day}T12:00Z`));
+});
+
+it('still reads a stored expression that a new schedule may not have', () => {
+  expect(new Timetable({ expression: '0 0 12 ? * 6', timeZone: 'UTC' }).after(0)).toBeDefined();
+});

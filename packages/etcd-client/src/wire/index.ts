@@ -11,7 +11,7 @@ export { parseCloseOptions } from '../connection/shutdown.js';
 export { contenderOf, JobOverview, type JobsDocument } from '../jobs/overview.js';
 export { changeSchedule, type ScheduleAction, schedulesOf } from '../jobs/schedule-control.js';
 export { lateFromOf, recordFormat, scheduleKeys } from '../jobs/schedule-record.js';
-export { Timetable } from '../jobs/timetable.js';
+export { parseTimetable, type Timetable } from '../jobs/timetable.js';
 export { isLockKey, Prefix, readPages } from '../keys/ranges.js';
 export { afterReading } from './after-reading.js';
 export { ByteQueue } from './byte-queue.js';

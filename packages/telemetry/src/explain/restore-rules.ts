@@ -12,7 +12,7 @@ export function delayedLocks({ refusals }: ClusterView): readonly Symptom[] {
       severity: 'warning',
       nodes: [...new Set(delays.map(({ id }) => id))],
       cause: `The store was restored or recovered, and may not know the last holders of its locks.${quoteDetail('The last report', delays[0])}`,
-      effect: 'Locks, elections and shares start late.',
+      effect: 'Locks, elections, shares and the runs of schedules start late.',
       evidence: factsOf(delays),
       next: 'Wait. The delay ends when the time to live, at least 10 seconds, has passed since the restore.',
     },
