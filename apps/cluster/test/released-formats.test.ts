@@ -1,9 +1,10 @@
 /**
  * Checks the compatibility promise against fixtures of each release: data directories as a crash leaves them, and the
  * bytes that a leader has sent to a follower. `SYNOD_RECORD_RELEASE=NAME` adds the fixtures of the current build.
+ * `0.1` has format version 1 (commit 5882c4f4), and `0.1-format-2` has version 2 (commit 7ba6ad86).
  */
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import * as net from 'node:net';
 import * as path from 'node:path';
@@ -42,6 +43,8 @@ const leaderPort = 8751;
 const tapPort = 8752;
 const stored = 8;
 const sent = 3;
+/** The first user is in a snapshot, and the second in the log. */
+const passwords = { root: 'secret', reader: 'pässwörd 🔑' };
 const machine = [process.execPath, fileURLToPath(new URL('released-machine.mjs', import.meta.url))];
 const records = fileURLToPath(new URL('released-records.mjs', import.meta.url));
 
@@ -72,6 +75,19 @@ describe.each(recorded ? [] : readdirSync(folder))('release %s', (release) => {
   test.for(engines)('locks, schedules and idempotency keys with %s are as they were', async (engine) => {
     const { directory, fixture } = await unpack(path.join(folder, release, `records-${engine}.json.gz`));
     expect(await runRecords(directory, engine, 'print')).toBe(fixture.printed);
+  });
+
+  const etcdFile = path.join(folder, release, 'etcd.json.gz');
+  test.runIf(existsSync(etcdFile))('synod etcd has its keys, users and passwords', async () => {
+    const { call } = await startEtcd((await unpack(etcdFile)).directory);
+    for (const [name, password] of Object.entries(passwords)) {
+      const { token } = await call('auth/authenticate', { name, password });
+      const { kvs } = await call('kv/range', { key: btoa('root') }, token);
+      expect(kvs).toMatchObject([{ key: btoa('root'), value: btoa('was added') }]);
+      const wrong = call('auth/authenticate', { name, password: `${password}!` });
+      await expect(wrong).rejects.toThrow('invalid user ID or password');
+    }
+    await expect(call('kv/range', { key: btoa('root') })).rejects.toThrow('user name is empty');
   });
 });
 
@@ -130,15 +146,27 @@ describe.runIf(recorded)('records (needs SYNOD_RECORD_RELEASE with the name of a
     const added = await runSynod(['member', 'add', learner, '--learner', '--endpoint', leader.url]);
     expect(added.code).toBe(0);
     await put(1, stored);
-    await waitFor('a snapshot', async () =>
-      Object.keys(await filesOf(second)).some((file) => file.endsWith('.snapshot')),
-    );
+    await untilSnapshot(second);
     await follower.node.stop();
     const files = await filesOf(second);
     follower = await startNode('n2', engine, second);
     await put(stored, stored + sent);
     await save(`store-${engine}`, { files, sent: chunks });
     tap.close();
+  });
+
+  test('synod etcd with users', async () => {
+    const directory = await temporaryDirectory('etcd');
+    for (const [name, password] of Object.entries(passwords)) {
+      const isFirst = name === 'root';
+      const { member, call } = await startEtcd(directory, isFirst ? ['--snapshot-count', '1'] : []);
+      await call('auth/user/add', { name, password });
+      await call('auth/user/grant', { user: name, role: 'root' });
+      await call('kv/put', { key: btoa(name), value: btoa('was added') });
+      await (isFirst ? untilSnapshot(directory) : call('auth/enable', {}));
+      await member.stop();
+    }
+    await save('etcd', { files: await filesOf(directory) });
   });
 
   test('a machine', async () => {
@@ -188,6 +216,31 @@ async function startNode(id: 'n1' | 'n2', engine: string, directory: string, ele
       : []),
   ]);
   return { node, url: `http://127.0.0.1:${port}`, peerPort: port + 1 };
+}
+
+/** Starts a cluster of one member. `call` sends a request to etcd's JSON API. */
+async function startEtcd(directory: string, flags: readonly string[] = []) {
+  const port = await reservePorts(2);
+  const url = `http://127.0.0.1:${port}`;
+  const member = new Program([
+    ...['etcd', '--data-dir', directory, '--bcrypt-cost', '4', '--listen-client-urls', url],
+    ...['--listen-peer-urls', `http://127.0.0.1:${port + 1}`],
+    ...['--initial-advertise-peer-urls', `http://${host}:${leaderPort}`, ...flags],
+  ]);
+  await member.printed('ready to serve client requests');
+  const call = (method: string, request: object, token?: string) =>
+    fetchJson<{ readonly token?: string; readonly kvs?: unknown }>(`${url}/v3/${method}`, {
+      method: 'POST',
+      body: JSON.stringify(request),
+      headers: token === undefined ? {} : { authorization: token },
+    });
+  return { member, call };
+}
+
+async function untilSnapshot(directory: string): Promise<void> {
+  await waitFor('a snapshot', async () =>
+    (await fs.readdir(directory, { recursive: true })).some((file) => file.endsWith('.snapshot')),
+  );
 }
 
 /** Returns the files of a data directory, except for those that hold no data. */
