@@ -26,21 +26,20 @@ interface NodeStart {
   readonly peers?: readonly string[];
   readonly cluster?: string;
   readonly directory?: string;
-  readonly more?: readonly string[];
+  readonly clientPort?: number | undefined;
 }
 
 function start(id: string, engine: string, options: NodeStart = {}): Program {
-  const { peers = ids, cluster = 'orders', directory = id, more = [] } = options;
+  const { peers = ids, cluster = 'orders', directory = id, clientPort = 0 } = options;
   const list = peers.map((peer) => `${peer}=ws://127.0.0.1:${ports[ids.indexOf(peer)]}`).join(',');
   const flags = ['--id', id, '--cluster', cluster, '--peers', list, '--data', path.join(data, directory)];
   const program = new Program([
     'node',
     ...flags,
     '--client-listen',
-    '127.0.0.1:0',
+    `127.0.0.1:${clientPort}`,
     '--engine',
     engine,
-    ...more,
   ]);
   running.set(id, program);
   return program;
@@ -196,8 +195,7 @@ describe('a node that cannot use an address or directory', () => {
     try {
       const peer = await start('n1', 'raft').ended;
       expect(peer).toMatchObject({ code: 14, stderr: expect.stringContaining('with --listen and --peers') });
-      const more = ['--client-listen', `127.0.0.1:${ports[0]}`];
-      const client = await start('n1', 'raft', { more }).ended;
+      const client = await start('n1', 'raft', { clientPort: ports[0] }).ended;
       expect(client).toMatchObject({ code: 14, stderr: expect.stringContaining('with --client-listen') });
     } finally {
       taken.close();

@@ -97,7 +97,7 @@ export class IncidentCluster {
     await fs.writeFile(this.file(`${id}.pem`), cert);
   }
 
-  /** Starts a node, after killing its earlier process. `more` overrides its options. */
+  /** Starts a node, after killing its earlier process. `more` adds to its options. */
   async restart(id: string, ...more: readonly string[]): Promise<void> {
     await this.kill(id);
     const options = {

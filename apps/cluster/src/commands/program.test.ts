@@ -93,6 +93,20 @@ it('accepts a value that begins with a dash after an option, and after --', asyn
   expect(put?.opts()).toMatchObject({ tokenFile: '-Vfile' });
 });
 
+it.each([
+  ['backup file --data a --data=b', '--data'],
+  ['certificates --hosts a --hosts b', '--hosts'],
+  ['demo --keeps-history --keeps-history=false', '--keeps-history'],
+  ['wal dump directory --from 1 --from 2', '--from'],
+])('"%s" is refused, because one value would be dropped', async (line, flag) => {
+  await expect(parse(line)).rejects.toThrow(`${flag} is given twice`);
+});
+
+it('accepts a repeated option if no value is dropped', async () => {
+  const status = await parse('status --endpoint a --endpoint b --json --json --cacert c --cacert c');
+  expect(status?.opts()).toMatchObject({ endpoint: 'a,b', json: true, cacert: 'c' });
+});
+
 /** Parses a command line without printing or executing anything, and returns its command. */
 async function parse(line: string): Promise<Command | undefined> {
   const words = line.split(' ');

@@ -130,12 +130,35 @@ describe('precedence in synod etcd', () => {
   });
 });
 
+describe('a repeated flag', () => {
+  it.each([
+    ['--data a --data b', '--data is given twice'],
+    ['--data a --data-dir b', '--data and --data-dir are the same setting'],
+    ['--verbose --verbose=false', '--verbose is given twice'],
+  ])('is refused by synod node: %s', async (line, problem) => {
+    await expect(readFlags('node', line.split(' '))).rejects.toThrow(problem);
+  });
+
+  it('is accepted with the same value, or if the other value is that of a variable', async () => {
+    const { settings } = await readFlags('node', ['--data=a', '--data=a'], { SYNOD_DATA: 'b' });
+    expect(settings.directory).toBe('a');
+  });
+
+  it('has its last value in synod etcd, as in etcd', async () => {
+    expect((await readFlags('etcd', ['--data-dir=a', '--data-dir=b'])).settings.directory).toBe('b');
+  });
+});
+
 describe('a configuration file', () => {
   const read = async (yaml: string) => {
     const file = path.join(root, 'node.yml');
     await fs.writeFile(file, yaml);
     return (await readFlags('node', ['--config-file', file])).settings;
   };
+
+  it('is refused if it has two values for one setting', async () => {
+    await expect(read('data: a\ndata-dir: b\n')).rejects.toThrow('are the same setting');
+  });
 
   it('keeps names that look like numbers as they are written', async () => {
     const settings = await read('cluster: 1.10\nid: 010\nquota-bytes: 1e9\nkeeps-history: True\nwal-dir:\n');
