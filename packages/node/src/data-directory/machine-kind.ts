@@ -30,16 +30,20 @@ export async function writeMachineKind(directory: string, kind: string): Promise
 
 /**
  * Records `kind` in a directory that the caller has locked. Throws if `isUsed` is set and another kind is recorded.
+ * An application may give its machine a kind later. Synod's own machines always have one, so they also refuse a used
+ * directory that records none.
  *
  * @param isUsed - Whether the directory belongs to a node that was admitted to a cluster.
  */
 export async function claimDirectory(directory: string, kind: string, isUsed: boolean): Promise<void> {
   const recorded = await readMachineKind(directory);
   if (recorded === kind) return;
-  if (recorded === undefined || !isUsed) return await writeMachineKind(directory, kind);
+  const isNamedLater = recorded === undefined && kind !== storeKind && kind !== applicationKind;
+  if (isNamedLater || !isUsed) return await writeMachineKind(directory, kind);
   const message =
-    `${directory} contains ${describeKind(recorded)}, but this node runs ${describeKind(kind)}: ` +
-    'use another directory, or open this one with the program that wrote it';
+    `${directory} contains ${describeKind(recorded ?? '')}, but this node runs ${describeKind(kind)}: ` +
+    'use another directory, or open this one with the program that wrote it' +
+    (recorded === undefined ? `. If its file "${name}" was deleted, create it with the content ${kind}` : '');
   throw new SynodError({ code: 'IDENTITY_MISMATCH', message });
 }
 

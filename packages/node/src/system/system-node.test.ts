@@ -91,6 +91,17 @@ it('refuses the directory of another cluster or machine, and releases it', async
   await (await openSystemNode(options)).close();
 });
 
+it("lets a machine get a kind later, but does not give its directory to one of Synod's machines", async () => {
+  const options = await optionsOf('n1');
+  const openAs = (machineKind: string) =>
+    openSystemNode({ ...options, machine: { ...machine, machineKind } });
+  const node = await openSystemNode(options);
+  await node.ready();
+  await node.close();
+  for (const kind of ['kv', 'synod']) await expect(openAs(kind)).rejects.toThrow('names no kind');
+  await (await openAs('orders')).close();
+});
+
 it('repeats a step of growing that another change has overtaken, and does not report it', async () => {
   const port = await reservePorts(2);
   const peers = { n1: `ws://127.0.0.1:${port}`, n2: `ws://127.0.0.1:${port + 1}` };
