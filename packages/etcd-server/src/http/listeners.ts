@@ -60,9 +60,12 @@ async function removeStaleSocket(path: string): Promise<void> {
   const stats = await fs.lstat(path).catch(() => undefined);
   if (stats?.isSocket() !== true) return;
   const probe = connect({ path });
-  // `rm` would leave the socket's stats in a buffer of Node.js, after which an import stops following symbolic links.
-  await once(probe, 'connect').catch(() => fs.unlink(path));
+  const failure: unknown = await once(probe, 'connect').catch((error: unknown) => error);
   probe.destroy();
+  // Other errors, such as a full backlog or a missing permission, do not show that nobody listens.
+  if (Object(failure).code !== 'ECONNREFUSED') return;
+  // `rm` would leave the socket's stats in a buffer of Node.js, after which an import stops following symbolic links.
+  await fs.unlink(path);
 }
 
 /**
