@@ -129,6 +129,21 @@ describe('the command line', () => {
     expect(stderr).toContain(reason);
   });
 
+  it.each([
+    [['put', 'key', 'value', 'hunter2'], 'Expected 2 arguments but got 3'],
+    [['member', 'list', 'a\nhunter2'], 'Expected 0 arguments but got 1'],
+    [['get', 'key', '--password=hunter2'], "unknown option '--password'"],
+    [['get', 'key', "--usr=it's\nhunter2"], "unknown option '--usr'"],
+    [['get', 'key', '-phunter2'], "unknown option '-p'"],
+    [['node', 'hunter2'], 'the first argument is not a valid flag'],
+    [['etcd', '--initial-cluster-token=', 'hunter2'], 'the argument after --initial-cluster-token'],
+  ])('%j is refused without repeating the stray argument', async (args, reason) => {
+    const { code, stdout, stderr } = await runSynod(args);
+    expect(code).toBe(2);
+    expect(stderr).toContain(reason);
+    expect(stdout + stderr).not.toContain('hunter2');
+  });
+
   it('the help lists the commands in groups', async () => {
     const { stdout } = await runSynod(['--help']);
     expect(stdout).toMatch(/^Read and write keys:\n {2}put .*\n( .*\n)+\nMonitor a cluster:\n {2}status /m);
