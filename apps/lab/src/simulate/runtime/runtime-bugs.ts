@@ -36,8 +36,8 @@ const bugs: readonly PlantedBug[] = [
   }),
   inNode('read-without-barrier', 'answers reads without waiting for their barrier', {
     file: 'node/calls/reads.ts',
-    from: 'if (!isReady) continue;',
-    to: '',
+    from: "engine.step({ type: 'read', context, mode });",
+    to: "this.#confirmed.add(context); engine.step({ type: 'read', context, mode });",
   }),
   inNode('clock-not-passed', 'uses a lease without telling the engine how much time has passed', {
     file: 'node/loop/node-loop.ts',
@@ -79,8 +79,8 @@ const bugs: readonly PlantedBug[] = [
   }),
   inNode('fresh-by-answer', 'measures staleness from the answer of a read barrier, not from its request', {
     file: 'node/calls/reads.ts',
-    from: 'if (askedMs > this.freshMs) this.freshMs = askedMs;',
-    to: 'if (askedMs > this.freshMs) this.freshMs = this.#clock.now() + 50;',
+    from: 'this.freshMs = barrier.askedMs;',
+    to: 'this.freshMs = this.#clock.now() + 50;',
   }),
   inNode('empty-disk-accepted', 'accepts a node that comes back with an empty disk', {
     file: 'node/identity/admission.ts',
