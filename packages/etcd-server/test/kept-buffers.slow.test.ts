@@ -50,6 +50,15 @@ it('held locks', async () => {
   await Promise.all(locks.map((lock) => lock.release()));
 });
 
+it('idle connections, after their first call', async () => {
+  const { endpoint, expectCheap } = await busyStore();
+  await expectCheap(async (name) => {
+    const client = connect(endpoint);
+    onTestFinished(() => client.close());
+    await client.keys('pages/', 'text').get(name);
+  });
+});
+
 it('prefixes, and values of the format bytes', async () => {
   const { client, expectCheap } = await busyStore();
   await expectCheap(async (name) => {
