@@ -33,7 +33,7 @@ await writeFile(
 );
 const resourceLimits = { maxOldGenerationSizeMb: 100, maxYoungGenerationSizeMb: 40 };
 
-it.each<{ flags?: string; options?: string; lateOptions?: string; resourceLimits?: object }>([
+it.each<{ flags?: string; options?: string; lateOptions?: string; resourceLimits?: object; after?: string }>([
   {},
   { flags: '--max-semi-space-size=100' },
   { flags: '--max_old_space_size=300 --max-old-space-size=100', options: '--max-old-space-size=200' },
@@ -47,13 +47,17 @@ it.each<{ flags?: string; options?: string; lateOptions?: string; resourceLimits
   { resourceLimits },
   { resourceLimits, flags: '--max-heap-size=300' },
   { resourceLimits, flags: '--max-old-space-size=300', options: '--max-semi-space-size=64' },
-])('%j', async ({ flags, options = '', ...rest }) => {
+  { resourceLimits, flags: '--max-semi-space-size=128', after: '--max-semi-space-size=1' },
+  { resourceLimits, after: '--max-old-space-size=145' },
+  { resourceLimits, flags: '--title heap --max-semi-space-size=128' },
+])('%j', async ({ flags, options = '', after = '', ...rest }) => {
   const command = [
     process.execPath,
     '--min-semi-space-size=128',
     ...(flags?.split(' ') ?? []),
     program,
     JSON.stringify(rest),
+    after,
   ];
   const { real, found } = JSON.parse(
     await new Subprocess(command, { env: { NODE_OPTIONS: options } }).result(),

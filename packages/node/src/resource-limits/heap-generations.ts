@@ -63,7 +63,16 @@ function flagsInWorker(): readonly (string | undefined)[] {
     readonly environmentVariables?: NodeJS.ProcessEnv;
   };
   report.excludeNetwork = excludeNetwork;
-  return [(environmentVariables ?? process.env).NODE_OPTIONS, ...header.commandLine];
+  return [(environmentVariables ?? process.env).NODE_OPTIONS, ...nodeArguments(header.commandLine)];
+}
+
+/** Omits the program and its arguments, which V8 does not read, even if they look like its flags. */
+function nodeArguments([, ...words]: readonly string[]): readonly string[] {
+  // A word after an option without "=" may be the value of that option.
+  const end = words.findIndex(
+    (word, at) => word === '--' || !(word.startsWith('-') || /^-[^=]*$/.test(words[at - 1] ?? '')),
+  );
+  return end < 0 ? words : words.slice(0, end);
 }
 
 /** Returns the last value of a flag. As in V8, 0 means that it is not set. */
