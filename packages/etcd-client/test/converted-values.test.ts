@@ -1,4 +1,5 @@
 /** What writes store if a value is not read as it is stored: with conversions, defaults and long numbers. */
+/// <reference lib="es2026.json" />
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
@@ -187,6 +188,23 @@ describe('update', () => {
       await expect(setting(fields)).rejects.toThrow('JSON.parse rounds');
   });
 
+  it('keeps the digits of a number that is written as raw JSON', async () => {
+    const a = JSON.rawJSON('1234567890123456789');
+    for (const schema of ['json', field(z.number())] as const)
+      for (const stored of ['{"a":1}', '{"a":1.0}'])
+        expect(await updatedText(schema, stored, () => ({ a }))).toBe('{"a":1234567890123456789}');
+  });
+
+  it("leaves the schema's default as it is, if the function changes it in place", async () => {
+    const schema = z.object({ a: z.object({ tags: z.array(z.string()) }).default({ tags: [] }) });
+    const addTag = (old: z.output<typeof schema>) => {
+      old.a.tags.push('x');
+      return old;
+    };
+    expect(await updated(schema, {}, addTag)).toEqual({ a: { tags: ['x'] } });
+    expect(schema.parse({})).toEqual({ a: { tags: [] } });
+  });
+
   it('validates no more often for more rows', async () => {
     const validationsFor = async (count: number) => {
       const { validate } = z.record(z.string(), z.object({ email, id, on: z.boolean().default(true) }))[
@@ -230,7 +248,15 @@ describe('put', () => {
     ['no derived field', withDouble, { n: 1 }, { n: 1 }],
     ['no respelled key', lowercaseKeys, { a: { X: 1 } }, { a: { X: 1 } }],
     ['no default that is not JSON', field(z.any().default(() => new Set())), {}, {}],
-    ['a coerced number', field(z.coerce.number()), { a: '5' }, { a: 5 }],
+    ['a coerced number', field(z.coerce.number()), { a: '5.50' }, { a: 5.5 }],
+    ['seconds above their cap', z.object({ id, capped }), { capped: 100 }, { id: anyId, capped: 100 }],
+    ['a text for seconds above their cap', field(z.coerce.number().pipe(capped)), { a: '100' }, { a: '100' }],
+    [
+      'all digits of a text',
+      field(z.coerce.number()),
+      { a: '1234567890123456789' },
+      { a: '1234567890123456789' },
+    ],
     [
       'the rows that the schema filters out',
       field(z.array(z.number()).transform((all) => all.slice(1))),

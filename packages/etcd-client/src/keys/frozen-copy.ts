@@ -15,6 +15,16 @@ const refusals = {
  * instances of other classes can be neither frozen nor copied, and are shared with the original.
  */
 export function frozenCopy<Value>(value: Value): Value {
+  return deepCopy(value, freeze);
+}
+
+/** Like {@link frozenCopy}, but the copy can be changed. */
+export function mutableCopy<Value>(value: Value): Value {
+  return deepCopy(value, () => {});
+}
+
+/** @param finish - Called with each object of the copy, once it has its parts. */
+function deepCopy<Value>(value: Value, finish: (copy: object) => void): Value {
   if (typeof value !== 'object' || value === null) return value;
   const copies = new Map<object, object>();
   const copyOf = (part: unknown): unknown => {
@@ -31,9 +41,16 @@ export function frozenCopy<Value>(value: Value): Value {
     else if (isMap(original))
       for (const [key, part] of original) Map.prototype.set.call(copy, copyOf(key), copyOf(part));
     else if (isSet(original)) for (const part of original) Set.prototype.add.call(copy, copyOf(part));
-    Object.freeze(copy);
+    finish(copy);
   }
   return root as Value;
+}
+
+function freeze(copy: object): void {
+  if (isDate(copy)) Object.defineProperties(copy, refusals.date);
+  else if (isMap(copy)) Object.defineProperties(copy, refusals.map);
+  else if (isSet(copy)) Object.defineProperties(copy, refusals.set);
+  Object.freeze(copy);
 }
 
 /** Like {@link frozenCopy}, but faster, for a value that nobody else has yet and that consists of parsed JSON or bytes. */
@@ -53,9 +70,9 @@ function shallowCopy(value: object): object | undefined {
   if (isPlainObject(value)) return Object.setPrototypeOf({ ...value }, prototype);
   const isSubclass = !isPlainObject(prototype);
   if (isSubclass) return undefined;
-  if (isDate(value)) return Object.defineProperties(new Date(value), refusals.date);
-  if (isMap(value)) return Object.defineProperties(new Map(), refusals.map);
-  return isSet(value) ? Object.defineProperties(new Set(), refusals.set) : undefined;
+  if (isDate(value)) return new Date(value);
+  if (isMap(value)) return new Map();
+  return isSet(value) ? new Set() : undefined;
 }
 
 function refusing(methods: readonly string[]): PropertyDescriptorMap {

@@ -101,6 +101,30 @@ export function isEqual(one: Tree | undefined, other: Tree | undefined): boolean
   return contains(one, other) && contains(other, one);
 }
 
+/** Returns the path of a part. That of the whole tree is empty. The elements of an array share a path, because it may be sorted. */
+export function pathTo(holder: string, key: string | number): string {
+  return holder + (typeof key === 'number' ? '[]' : JSON.stringify(key));
+}
+
+/**
+ * Returns the numbers of a tree by their paths.
+ *
+ * @param numberOf - Returns the number that a scalar stands for. Anything but a number is ignored.
+ */
+export function numbersOf(
+  tree: Tree | undefined,
+  numberOf = (scalar: Tree): unknown => scalar,
+): Map<string, Set<number>> {
+  const found = new Map<string, Set<number>>();
+  const visit = (part: Tree | undefined, path: string) => {
+    const number = isScalar(part) ? numberOf(part) : undefined;
+    if (typeof number === 'number') found.set(path, (found.get(path) ?? new Set<number>()).add(number));
+    for (const [key, inner] of partsOf(part)) visit(inner, pathTo(path, key));
+  };
+  visit(tree, '');
+  return found;
+}
+
 /** Returns whether a tree is a number that `JSON.parse` rounds. */
 export function isRounded(tree: Tree | undefined): boolean {
   return isRaw(tree) && !isSameScalar(tree, Number(tree.rawJSON));

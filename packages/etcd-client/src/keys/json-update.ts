@@ -3,6 +3,7 @@
  * omits from nested objects, so that copies carry them. Each top-level field that the function changes is stored as
  * returned, and the others stay as stored. Any other value than an object counts as one field without a name.
  */
+import { mutableCopy } from './frozen-copy.js';
 import { describeAsJson, isPlainObject, toJsonText } from './json-data.js';
 import {
   contains,
@@ -44,7 +45,8 @@ export async function beginUpdate(
   validate?: Validate,
 ): Promise<JsonUpdate> {
   const outputText = describeAsJson(decoded);
-  const plan = () => planUpdate(source, decoded, outputText, validate);
+  // The function may change a copy in place, but not a default or a fallback, which the schema uses for other keys too.
+  const plan = () => planUpdate(source, mutableCopy(decoded), outputText, validate);
   if (source !== outputText) return await plan();
   // In the usual case the function sees exactly what is stored, and its result is read exactly as it is returned.
   return {
@@ -83,7 +85,7 @@ async function planUpdate(
     old: isObject ? old : old[''],
     async textFor(value) {
       const text = toJsonText(value);
-      const tree: Tree = JSON.parse(text);
+      const tree = parseExactly(text);
       if (isObject && !isFields(tree)) return text;
       const result: Fields = fieldsOf(tree);
       const names = Object.keys({ ...given, ...result });

@@ -8,10 +8,14 @@ import {
   covers,
   isEqual,
   isFields,
+  isRounded,
   isScalar,
   mapParts,
+  numbersOf,
+  parseExactly,
   partOf,
   partsOf,
+  pathTo,
   restrictedTo,
   type Tree,
 } from './json-tree.js';
@@ -60,13 +64,35 @@ async function* candidatesFor(
           mayChange(name) ? withScalars(part, partOf(output, name), textsOnly) : part,
         )
       : withScalars(input, output, textsOnly);
-    yield withAdded(normalized, output, defaults);
+    // Another number may have another unit or fewer digits, and reading it back proves nothing: a schema that converts
+    // seconds to milliseconds and caps them reads its cap as its cap. So only a number that it derives may be replaced.
+    const tested = textsOnly ? normalized : withoutOtherNumbers(normalized, input);
+    if (isEqual(tested, normalized) || isEqual(await read(withAdded(tested, output, defaults)), output))
+      yield withAdded(normalized, output, defaults);
   }
   yield withAdded(input, output, defaults);
   const stable = new Set<string>();
   for (const name of [...defaults].slice(0, testsMax))
     if (hasSameValues(name, await read(withAdded(input, output, new Set([name]))), output)) stable.add(name);
   yield withAdded(input, output, stable);
+}
+
+/** Returns `normalized` with {@link foreignValue} wherever it has replaced a number of `input` by another one. */
+function withoutOtherNumbers(normalized: Tree, input: Tree): Tree {
+  if (contains(normalized, input)) return normalized;
+  const given = numbersOf(input, spelledNumber);
+  const visit = (tree: Tree, path: string): Tree =>
+    typeof tree === 'number' && given.get(path)?.has(tree) === false
+      ? foreignValue
+      : mapParts(tree, (part, key) => visit(part, pathTo(path, key)));
+  return visit(normalized, '');
+}
+
+/** Returns the number that a scalar or its text spells. A number with too many digits is `NaN`, which equals no output. */
+function spelledNumber(scalar: Tree): number | undefined {
+  const text = typeof scalar === 'string' ? scalar : JSON.stringify(scalar);
+  if (!/^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(text)) return undefined;
+  return isRounded(parseExactly(text)) ? Number.NaN : Number(text);
 }
 
 /** Returns the names of the fields that the schema has added and also reads. It derives the other added fields. */

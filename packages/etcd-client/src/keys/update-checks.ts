@@ -12,6 +12,7 @@ import {
   isRounded,
   isScalar,
   mapParts,
+  numbersOf,
   partOf,
   partsOf,
   restrictedTo,
@@ -113,14 +114,6 @@ function losesNumber(given: Tree | undefined, result: Tree | undefined, back: Tr
       const added = numbers.difference(before.get(path) ?? new Set());
       return !added.isSubsetOf(after.get(path) ?? added);
     });
-}
-
-/** Returns the numbers of a tree by their paths. The elements of an array share a path, because it may be sorted. */
-function numbersOf(tree: Tree | undefined, path = '', found = new Map<string, Set<number>>()) {
-  if (typeof tree === 'number') found.set(path, (found.get(path) ?? new Set<number>()).add(tree));
-  for (const [key, part] of partsOf(tree))
-    numbersOf(part, path + (typeof key === 'number' ? '[]' : JSON.stringify(key)), found);
-  return found;
 }
 
 /** Returns whether a scalar is read as another value of its type. */
