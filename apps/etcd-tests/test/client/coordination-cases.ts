@@ -307,6 +307,14 @@ export function registry(it: Define): void {
     ]);
   });
 
+  it('of the entries with one address, discovery reports the one that was written last', async ({
+    client,
+  }) => {
+    for (const [weight, key] of ['a', 'c', 'b'].entries())
+      await client.keys('listed-twice/').put(key, { Addr: 'host:1', Metadata: { weight } });
+    expect(await collect(client.discover('listed-twice'), 1)).toMatchObject([[{ weight: 2 }]]);
+  });
+
   it('requests go to the instances that are ready', async (fixture) => {
     const { client } = fixture;
     const ready = new Set(['a']);
