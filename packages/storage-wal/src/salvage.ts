@@ -22,6 +22,7 @@ export const damagedMark = 'damaged';
 
 /** Suffix added to the names of damaged files. They are deleted during a start, unless a repair is in progress. */
 const damagedSuffix = '.damaged';
+const damagedName = /^(\d{8,}\.log|\d+-\d+\.snapshot)\.damaged$/;
 
 /**
  * How many batch numbers a rewritten log skips. The batch number is the node's count of writes, and must not decrease:
@@ -93,5 +94,5 @@ export async function removeRepaired(
   if (marks.has(damagedMark)) return;
   for (const directory of [walDirectory, snapshotFilesDirectory])
     for (const name of await listIfExists(fileSystem, directory))
-      if (name.endsWith(damagedSuffix)) await fileSystem.remove(`${directory}/${name}`);
+      if (damagedName.test(name)) await fileSystem.remove(`${directory}/${name}`);
 }

@@ -31,11 +31,24 @@ it.each([
 
 it('accepts other files and empty volumes, and does not take a similar name for a mark', async () => {
   await plant('app.db', 'copy.tmp', 'Read me.mark', 'clients/1001');
-  for (const folder of ['wal/lost+found', 'snapshots'])
+  for (const folder of ['wal/lost+found', 'snapshots/lost+found'])
     await fs.mkdir(join(directory, folder), { recursive: true });
   const storage = await openWalDirectory(directory);
   expect(storage.incarnations.marks?.size).toBe(0);
   await storage.close();
+});
+
+it('leaves files alone that appear later, and only end like its own', async () => {
+  await (await openWalDirectory(directory)).close();
+  const names = ['wal', 'snapshots/0'].flatMap((folder) =>
+    ['upload.tmp', 'photo.damaged', 'app.log.aside'].map((name) => `${folder}/${name}`),
+  );
+  await plant(...names, 'book.mark', 'water.mark/a', 'lost.mark');
+  const storage = await openWalDirectory(directory);
+  // A recovery deletes the marks, and `lost.mark` is a damaged one.
+  expect([...(storage.incarnations.marks?.keys() ?? [])]).toEqual(['lost']);
+  await storage.close();
+  for (const name of names) expect(await fs.readFile(join(directory, name), 'utf8')).toBe(text);
 });
 
 it('does not claim a directory that is only inspected', async () => {

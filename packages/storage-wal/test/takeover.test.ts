@@ -55,8 +55,8 @@ it('opening syncs the identity, the marks, every segment and the snapshot', asyn
     await first.save(writeOf([{ ...entryOf(index), data: new Uint8Array(3000) }]));
   await storeSnapshot(first, 1, Uint8Array.of(1));
   await first.close();
-  await writeFile(join(directory, 'some.mark'), '');
-  const unsynced = new Set(['identity', 'some.mark']);
+  await writeFile(join(directory, 'lost.mark'), '');
+  const unsynced = new Set(['identity', 'lost.mark']);
   for (const folder of ['wal', 'snapshots/0'])
     for (const name of await real.list(folder)) unsynced.add(`${folder}/${name}`);
   expect(unsynced.size).toBeGreaterThan(4);

@@ -1,6 +1,6 @@
 /**
  * Marks are small files, named `NAME.mark`, in which a node records facts about its data, such as a diverged state.
- * Each consists of one checksummed header with a string. A damaged mark still counts as present.
+ * Each consists of one checksummed header with a string. A damaged mark of a node still counts as present.
  */
 
 import type { FileSystem } from '@synod/core';
@@ -10,6 +10,31 @@ import { type FileFormat, openHeaderFile, sealHeader } from './sealed-header.js'
 
 const markFormat: FileFormat = { kind: 'synod-mark', version: 1 };
 const markSuffix = '.mark';
+
+/** The marks that a node sets. Like any new name in the data directory, that of a new mark must begin with `synod-`. */
+const nodeMarks = new Set([
+  ...[
+    'lost',
+    'wiped',
+    'damaged',
+    'diverged',
+    'disputed',
+    'disowned',
+    'has-peers',
+    'peer-addresses',
+    'peer-writes',
+  ],
+  ...[
+    'recovering',
+    'former-epochs',
+    'former-members',
+    'recovery-served',
+    'outlived',
+    'superseded',
+    'seeded-epoch',
+  ],
+  ...['auth-enabled', 'leases-left', 'making-room'],
+]);
 
 /** Returns whether a mark can have this name. */
 export function isMarkName(name: string): boolean {
@@ -21,20 +46,26 @@ export function isMarkFile(name: string): boolean {
   return name.endsWith(markSuffix) && isMarkName(name.slice(0, -markSuffix.length));
 }
 
+/** Returns the path of a mark's file. */
+export function markPath(name: string): string {
+  return name + markSuffix;
+}
+
 /** Durably sets a mark, or removes it if `text` is `undefined`. */
 export async function writeMark(
   fileSystem: FileSystem,
   name: string,
   text: string | undefined,
 ): Promise<void> {
-  const path = name + markSuffix;
+  const path = markPath(name);
   if (text !== undefined) return writeText(fileSystem, path, text);
   await fileSystem.remove(path);
   await fileSystem.syncDirectory(rootDirectory);
 }
 
 /**
- * Returns the text of each mark, by name.
+ * Returns the text of each mark, by name. A file that has neither the content of a mark nor the name of a node's mark
+ * is the application's.
  *
  * @param names - Names in the root directory of the storage.
  */
@@ -43,8 +74,12 @@ export async function readMarks(
   names: readonly string[],
 ): Promise<Map<string, string>> {
   const marks = new Map<string, string>();
-  for (const path of names.filter(isMarkFile).sort())
-    marks.set(path.slice(0, -markSuffix.length), await readText(fileSystem, path));
+  for (const path of names.filter(isMarkFile).sort()) {
+    const name = path.slice(0, -markSuffix.length);
+    const text = await readText(fileSystem, path).catch(() => undefined);
+    if (text !== undefined || nodeMarks.has(name) || name.startsWith('synod-'))
+      marks.set(name, text ?? 'the mark is damaged, so the reason is unknown');
+  }
   return marks;
 }
 
@@ -54,9 +89,5 @@ function writeText(fileSystem: FileSystem, path: string, text: string): Promise<
 }
 
 async function readText(fileSystem: FileSystem, path: string): Promise<string> {
-  try {
-    return openHeaderFile(await readWhole(fileSystem, path), markFormat, path, (reader) => reader.string());
-  } catch {
-    return 'the mark is damaged, so the reason is unknown';
-  }
+  return openHeaderFile(await readWhole(fileSystem, path), markFormat, path, (reader) => reader.string());
 }

@@ -2,7 +2,7 @@
 import type { FileSystem } from '@synod/core';
 import { listIfExists, temporarySuffix } from '../files/file-operations.js';
 import { withReserve } from '../files/reserve.js';
-import { walDirectory } from './segment.js';
+import { isSegmentWith, walDirectory } from './segment.js';
 
 /** Ends the name of the last segment while it is copied. */
 export const asideSuffix = '.aside';
@@ -12,7 +12,7 @@ export const copyName = `synod-copy${temporarySuffix}`;
 /** Deletes a segment that was put aside if its copy is complete, and otherwise gives it its name back. */
 export async function restoreLastSegment(fileSystem: FileSystem): Promise<void> {
   const names = await listIfExists(fileSystem, walDirectory);
-  for (const name of names.filter((name) => name.endsWith(`.log${asideSuffix}`))) {
+  for (const name of names.filter((name) => isSegmentWith(name, asideSuffix))) {
     const original = name.slice(0, -asideSuffix.length);
     const aside = `${walDirectory}/${name}`;
     // On some file systems a rename needs room, which an unfinished copy may have taken.

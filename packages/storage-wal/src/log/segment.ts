@@ -72,6 +72,11 @@ export function segmentSequence(name: string): number | undefined {
   return isName ? sequence : undefined;
 }
 
+/** Returns whether a file name is that of a segment, followed by `suffix`. */
+export function isSegmentWith(name: string, suffix: string): boolean {
+  return name.endsWith(suffix) && segmentSequence(name.slice(0, -suffix.length)) !== undefined;
+}
+
 /**
  * Returns the salt with which the frames of a segment are sealed.
  *

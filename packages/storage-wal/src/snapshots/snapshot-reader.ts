@@ -14,7 +14,7 @@ import {
 import { parseInteger } from '@synod/core/toolkit';
 import { openFrame } from '@synod/integrity';
 import { StorageCorruptError } from '../errors.js';
-import { listIfExists, temporarySuffix, withFile } from '../files/file-operations.js';
+import { listIfExists, withFile } from '../files/file-operations.js';
 import {
   chunkMark,
   chunkOverheadBytes,
@@ -183,7 +183,7 @@ interface SnapshotFiles {
 export async function listSnapshots(fileSystem: FileSystem): Promise<SnapshotFiles> {
   const names = await listIfExists(fileSystem, snapshotFilesDirectory);
   const unfinished = names
-    .filter((file) => file.endsWith(temporarySuffix))
+    .filter((file) => /^\d+-\d+\.snapshot\.\d+\.tmp$/.test(file))
     .map((file) => `${snapshotFilesDirectory}/${file}`);
   const positions = names
     .flatMap((file) => snapshotPosition(file) ?? [])
