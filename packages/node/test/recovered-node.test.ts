@@ -10,13 +10,14 @@ import { engineNames } from './engines.js';
 const three = ['a', 'b', 'c'];
 
 /** Stops a node, and stores what `recoverQuorum` stores. `backup.slow.test.ts` tests that function. */
-async function recover(nodes: AddressedNodes, id: NodeId): Promise<void> {
+async function recover(nodes: AddressedNodes, id: NodeId, damagedMark?: string): Promise<void> {
   const { epoch, members } = nodes.node(id);
   const former = members.known().members;
   const storage = await nodes.copyOfIdentity(id);
   nodes.wipe(id);
   await storage.incarnations.mark?.(formerEpochsMark, JSON.stringify([epoch]));
   await storage.incarnations.mark?.(formerMembersMark, JSON.stringify(former));
+  if (damagedMark !== undefined) await storage.incarnations.mark?.(damagedMark, 'the mark is damaged');
   await storage.incarnations.admit({ id, founders: three, epoch: '1-0123456789abcdef' });
   const position = { index: 100, term: 1 };
   const writer = await storage.beginSnapshot({ ...position, membership: createMembership([id]) });
@@ -61,6 +62,18 @@ describe.each(engineNames)('with %s', (engine) => {
     nodes.reaches = () => true;
     await expectServing(nodes, ['b', 'c']);
     expect(nodes.failures.get('a')).toBe('RECOVERY_REFUSED');
+  });
+
+  it.each([
+    [formerEpochsMark, 'RECOVERY_REFUSED'],
+    [formerMembersMark, 'STORAGE_CORRUPT'],
+  ])('a damaged mark %s does not let a recovered node serve beside its majority', async (mark, code) => {
+    const nodes = await found();
+    await recover(nodes, 'a', mark);
+    nodes.reaches = (_, to) => to !== 'a';
+    nodes.launch('a', 'none', []);
+    await expectServing(nodes, ['b', 'c']);
+    expect(nodes.failures.get('a')).toBe(code);
   });
 
   /** Recovers `a` while `b` and `c` run, but cannot elect a leader. */
