@@ -2,8 +2,6 @@
 import { InvalidArgumentError } from '../errors.js';
 import { parseString } from './arguments.js';
 
-const unpairedSurrogates = /\p{Surrogate}/gu;
-
 /**
  * Checks that a value is a string without unpaired surrogates.
  *
@@ -13,14 +11,9 @@ const unpairedSurrogates = /\p{Surrogate}/gu;
  */
 export function parseText(value: unknown, subject: string): string {
   const text = parseString(value, subject);
-  const index = text.search(unpairedSurrogates);
-  if (index === -1) return text;
+  if (text.isWellFormed()) return text;
+  const index = text.search(/\p{Surrogate}/u);
   throw new InvalidArgumentError(
     `${subject} has half of a surrogate pair at index ${index}: it must be Unicode text without unpaired surrogates`,
   );
-}
-
-/** Replaces each unpaired surrogate with U+FFFD. Use it for text that is only displayed, such as an error message. */
-export function wellFormed(text: string): string {
-  return text.replace(unpairedSurrogates, '\ufffd');
 }

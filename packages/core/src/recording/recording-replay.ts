@@ -1,7 +1,6 @@
 /** Replays a recorded run, and compares the engine's effects and fingerprints (state hashes) with the recorded ones. */
 
 import { parseKnown } from '../checks/arguments.js';
-import { wellFormed } from '../checks/text.js';
 import { describeThrown } from '../describe-value.js';
 import type { Fingerprint } from '../encoding/fingerprint.js';
 import type { ConsensusEngine, Effects, EngineMessage, MessageCodec } from '../engine/engine.js';
@@ -116,7 +115,7 @@ export function* replayRecords<Message extends EngineMessage>(
       } else if (record.type === 'end') end = { failed: record.failed, reason: record.reason };
     } catch (error) {
       // The replay continues after an `InvalidArgumentError`, because a rejected input leaves the engine unchanged.
-      if (!(error instanceof InvalidArgumentError)) thrown = wellFormed(describeThrown(error));
+      if (!(error instanceof InvalidArgumentError)) thrown = describeThrown(error).toWellFormed();
     }
     options.onRecord?.(record, engine, effects);
     if (description !== undefined) break;

@@ -24,7 +24,6 @@ import {
   parseFunction,
   parseText,
   timerDelayMsMax,
-  wellFormed,
   withUnknownEffect,
 } from '@synod/core/toolkit';
 import { OverloadedError } from '../contracts/errors.js';
@@ -389,8 +388,8 @@ function writeError(writer: ByteWriter, thrown: unknown, id: NodeId): void {
     ? thrown
     : new SynodError({ code: 'OUTCOME_UNKNOWN', message: describeThrown(thrown), effect: 'unknown' });
   const hasStopped = stoppedCodes.includes(error.code);
-  writer.string(hasStopped ? 'PEER_STOPPED' : wellFormed(error.code));
-  writer.string(wellFormed(hasStopped ? `${id} answered: ${error.message}` : error.message));
+  writer.string(hasStopped ? 'PEER_STOPPED' : error.code.toWellFormed());
+  writer.string((hasStopped ? `${id} answered: ${error.message}` : error.message).toWellFormed());
   writer.boolean(error.effect === 'unknown');
   writer.boolean(hasStopped || error.retryable);
 }

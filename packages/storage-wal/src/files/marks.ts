@@ -4,7 +4,6 @@
  */
 
 import type { FileSystem } from '@synod/core';
-import { wellFormed } from '@synod/core/toolkit';
 import { readWhole, replaceFile, rootDirectory } from './file-operations.js';
 import { type FileFormat, openHeaderFile, sealHeader } from './sealed-header.js';
 
@@ -84,7 +83,7 @@ export async function readMarks(
 }
 
 function writeText(fileSystem: FileSystem, path: string, text: string): Promise<void> {
-  const contents = sealHeader(markFormat, (writer) => writer.string(wellFormed(text)));
+  const contents = sealHeader(markFormat, (writer) => writer.string(text.toWellFormed()));
   return replaceFile(fileSystem, path, contents);
 }
 
