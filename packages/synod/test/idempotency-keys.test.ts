@@ -154,6 +154,12 @@ it('a key has the retention of the node that made the call, through a deploy of 
   expect(await payBoth(lowered, lowered)).toEqual([1, 3]);
 });
 
+it('a version has the retention of its predecessor, unless it declares one', () => {
+  const previous = machine({ initial: {}, commands: {}, keyRetentionMs: dayMs });
+  expect(machine({ previous, initial: {}, commands: {} }).keyRetentionMs).toBe(dayMs);
+  expect(machine({ previous, initial: {}, commands: {}, keyRetentionMs: 1000 }).keyRetentionMs).toBe(1000);
+});
+
 it.each([0, 600, 1.5, Number.POSITIVE_INFINITY, '1h'])('keyRetentionMs cannot be %s', (value) => {
   expect(() => machine({ initial: {}, commands: {}, keyRetentionMs: value as number })).toThrow(
     /keyRetentionMs is .* from 1000/,
