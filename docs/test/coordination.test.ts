@@ -77,8 +77,10 @@ it('the programs of different pages share no port and no directory', () => {
   const guides = readdirSync(new URL('../guide', import.meta.url)).map((name) => `guide/${name}`);
   const readmes = ['..', '../packages/raft', '../packages/paxos'].map((folder) => `${folder}/README.md`);
   const used = [...guides, ...readmes].flatMap((page) => {
-    // This program joins the cluster of the tutorial.
-    const text = read(page).replace(read('examples/lock-service/replace-node.ts'), '');
+    // This program joins the cluster of the tutorial, and this call recovers the node of the embedded store's guide.
+    const text = read(page)
+      .replace(read('examples/lock-service/replace-node.ts'), '')
+      .replace("recoverQuorum({ directory: 'data/synod' })", '');
     return [...new Set(text.match(/ws:\/\/127\.0\.0\.1:7\d+|(?<=directory: .)data\/[\w${}-]+/g))];
   });
   expect(used).toEqual([...new Set(used)]);
