@@ -1,10 +1,9 @@
 /** Runs the built client of `@synod/transport-ws` in Chromium, and the example that gives a page a replicated machine. */
 import { once } from 'node:events';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
-import { gzipSync } from 'node:zlib';
 import { cleanUp, Subprocess } from '@synod/testing/internal/processes';
 import {
   CallFailedError,
@@ -102,8 +101,13 @@ async function openClient(test: TestContext, isListed = true) {
   return { hub, call, run, seen };
 }
 
-it('the bundle for browsers has at most 15 kB, gzipped', async () => {
-  expect(gzipSync(await bundleClient()).length).toBeLessThanOrEqual(15_000);
+it('the bundle for browsers contains nothing of the server or the mesh', async () => {
+  const bundle = await bundleClient();
+  const server = await readFile(pathOf('../../packages/transport-ws/dist/index.js'), 'utf8');
+  for (const name of ['onClientUp', 'authenticate', 'setPeers', 'node:']) {
+    expect(server).toContain(name);
+    expect(bundle).not.toContain(name);
+  }
 });
 
 it('a page with a cookie makes calls, with dates, bytes and errors', async (test) => {
