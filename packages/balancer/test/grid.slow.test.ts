@@ -5,8 +5,8 @@
 import { Random } from '@synod/core';
 import { Timetable } from '@synod/core/memory';
 import { afterEach, expect, it, vi } from 'vitest';
-import { Exchange } from '../src/fetch/exchange.js';
-import { NoServerError } from '../src/fetch/server.js';
+import { Exchange } from '../src/fetch/attempts/exchange.js';
+import { NoServerError } from '../src/fetch/servers/server.js';
 import { pickServer, resolveBalancing } from '../src/fetch/settings.js';
 import { EndpointHealth } from '../src/index.js';
 

@@ -1,11 +1,11 @@
 /** A set of servers, and the loop that sends a request to them with retries. `balancedFetch` and the proxy share it. */
 import { deferred, onAbort, parseInteger, timerDelayMs } from '@synod/core/toolkit';
 import { type Hedging, RetryBudget } from '../retries.js';
-import type { Attempt, AttemptResult, AttemptSettings } from './attempt.js';
-import type { Choice } from './choice.js';
-import { HealthChecker } from './health-checker.js';
-import { NoServerError, type Server } from './server.js';
-import { isServerSource, ServerFeed } from './server-feed.js';
+import type { Attempt, AttemptResult, AttemptSettings } from './attempts/attempt.js';
+import type { Choice } from './attempts/choice.js';
+import { HealthChecker } from './servers/health-checker.js';
+import { NoServerError, type Server } from './servers/server.js';
+import { isServerSource, ServerFeed } from './servers/server-feed.js';
 import {
   type AnyRequest,
   type BalancedFetchOptions,

@@ -3,8 +3,8 @@ import { SynodError } from '@synod/core';
 import { checkSignal, deferred, describeValue, onAbort, parseKnown } from '@synod/core/toolkit';
 import type { Balancer } from '../balancer.js';
 import { type QueueOptions, RequestQueue, type Waiter } from '../request-queue.js';
-import { type Choice, choiceOf } from './choice.js';
-import type { NoServerError, ServerEndpoint } from './server.js';
+import { type Choice, choiceOf } from './attempts/choice.js';
+import type { NoServerError, ServerEndpoint } from './servers/server.js';
 
 /** Settings of a drain. */
 export interface DrainOptions {

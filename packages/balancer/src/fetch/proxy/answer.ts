@@ -1,5 +1,5 @@
 /** The response that the proxy sends to its client: that of a server, or its own for a failure. */
-import { BodyBuffer } from '../body-buffer.js';
+import { BodyBuffer } from '../bodies/body-buffer.js';
 
 /** Headers with names in lower case. A header with several lines, such as `Set-Cookie`, has an array. */
 export type HeaderRecord = Record<string, string | string[]>;

@@ -3,17 +3,17 @@
  * headers of its own, and cost several times as much.
  */
 import { onAbort } from '@synod/core/toolkit';
-import type { Attempt, AttemptResult, AttemptSettings } from '../attempt.js';
-import { BodyBuffer, type BodySource } from '../body-buffer.js';
-import type { Choice } from '../choice.js';
-import { Exchange, type ExchangeEnd } from '../exchange.js';
-import { type Controller, type Observer, observeHandler } from '../observed-handler.js';
-import { type Dispatcher, globalDispatcher, isDispatcher } from '../observers.js';
-import { pathAt } from '../server.js';
-import { observeUpload } from '../stream-body.js';
-import { type AttemptTimers, startTimers } from '../time-limits.js';
+import type { Attempt, AttemptResult, AttemptSettings } from '../attempts/attempt.js';
+import type { Choice } from '../attempts/choice.js';
+import { Exchange, type ExchangeEnd } from '../attempts/exchange.js';
+import { type AttemptTimers, startTimers } from '../attempts/time-limits.js';
+import { BodyBuffer, type BodySource } from '../bodies/body-buffer.js';
+import { observeUpload } from '../bodies/stream-body.js';
+import { sendableText } from '../bodies/watched-body.js';
+import { type Dispatcher, globalDispatcher, isDispatcher } from '../dispatcher/fetch-observer.js';
+import { type Controller, type Observer, observeHandler } from '../dispatcher/observed-handler.js';
+import { pathAt } from '../servers/server.js';
 import type { Sender } from '../upstream.js';
-import { sendableText } from '../watched-body.js';
 import { type Answer, type HeaderRecord, isBodiless } from './answer.js';
 import type { ForwardedRequest } from './forwarded-request.js';
 

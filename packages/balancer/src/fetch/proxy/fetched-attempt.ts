@@ -1,9 +1,9 @@
 /** The attempts of the proxy where undici's dispatcher cannot be used: on Bun and Deno, and with the option `fetch`. */
-import { type AttemptResult, discard, startAttempt } from '../attempt.js';
-import type { OutgoingRequest } from '../outgoing-request.js';
-import { StreamBody } from '../stream-body.js';
+import { type AttemptResult, discard, startAttempt } from '../attempts/attempt.js';
+import type { OutgoingRequest } from '../attempts/outgoing-request.js';
+import { StreamBody } from '../bodies/stream-body.js';
+import { sendableText, WatchedBody } from '../bodies/watched-body.js';
 import type { Upstream } from '../upstream.js';
-import { sendableText, WatchedBody } from '../watched-body.js';
 import { type Answer, addHeader, type HeaderRecord, isBodiless, linesOf } from './answer.js';
 import type { ForwardedRequest } from './forwarded-request.js';
 

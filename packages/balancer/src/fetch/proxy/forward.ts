@@ -1,9 +1,9 @@
 /** The part that both forms of the proxy share: from the request of a client to the answer for it. */
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { describeValue } from '@synod/core/toolkit';
+import { isRepeatable } from '../attempts/repeating.js';
 import type { BalancedFetch } from '../balanced-fetch.js';
-import { hasTimedOut, isCallersMistake, isTimeout } from '../causes.js';
-import { isRepeatable } from '../repeating.js';
+import { hasTimedOut, isCallersMistake, isTimeout } from '../blame/causes.js';
 import { checkCallOptions } from '../settings.js';
 import { type Upstream, upstreamKey } from '../upstream.js';
 import { type Answer, ownAnswer } from './answer.js';

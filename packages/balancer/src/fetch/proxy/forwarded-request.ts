@@ -1,8 +1,8 @@
 /** Turns the request of a client into the request for a server. Only the balancer chooses where it goes. */
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, parseChoice, parseKnown, parseObject, parseString } from '@synod/core/toolkit';
-import { copyBinary, isBinary } from '../binary.js';
-import { readPath } from '../outgoing-request.js';
+import { readPath } from '../attempts/outgoing-request.js';
+import { copyBinary, isBinary } from '../bodies/binary.js';
 import { hopByHopNames } from './hop-by-hop.js';
 
 /** Settings for one request of the proxy. */

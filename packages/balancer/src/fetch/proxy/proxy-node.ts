@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { InvalidArgumentError } from '@synod/core';
 import { deferred, describeValue, onAbort } from '@synod/core/toolkit';
 import type { BalancedFetch } from '../balanced-fetch.js';
-import type { BodySink } from '../body-buffer.js';
+import type { BodySink } from '../bodies/body-buffer.js';
 import { type Answer, ownAnswer } from './answer.js';
 import { readClientBody } from './client-body.js';
 import { forward } from './forward.js';

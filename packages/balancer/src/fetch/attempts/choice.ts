@@ -1,7 +1,7 @@
 /** The result of picking a server for an attempt. */
-import type { Pick } from '../pick.js';
-import type { Refusal } from '../request-queue.js';
-import { NoServerError, type ServerEndpoint } from './server.js';
+import type { Pick } from '../../pick.js';
+import type { Refusal } from '../../request-queue.js';
+import { NoServerError, type ServerEndpoint } from '../servers/server.js';
 
 /** The server that was picked for an attempt, and what the pick was based on. */
 export interface Choice {

@@ -1,7 +1,7 @@
 /** Reads the body of a `Response` for its caller, to see its first byte, its pauses and its end with any `fetch`. */
 import { deferred, onAbort } from '@synod/core/toolkit';
+import type { Exchange, ExchangeEnd } from '../attempts/exchange.js';
 import { BodyBuffer, type BodySource } from './body-buffer.js';
-import type { Exchange, ExchangeEnd } from './exchange.js';
 import { isNodeStream } from './stream-body.js';
 
 /** What a {@link WatchedBody} watches for, and whom it tells. */

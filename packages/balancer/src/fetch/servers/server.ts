@@ -2,8 +2,8 @@
 
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { describeValue, hideCredentials, parseKnown } from '@synod/core/toolkit';
-import type { Endpoint } from '../endpoint.js';
-import type { NoEndpoint } from '../pick.js';
+import type { Endpoint } from '../../endpoint.js';
+import type { NoEndpoint } from '../../pick.js';
 
 /** A server: its address, and the settings of its endpoint. */
 export interface Server extends Omit<Endpoint, 'id'> {

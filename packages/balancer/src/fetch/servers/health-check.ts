@@ -1,14 +1,14 @@
 /** One health check: a GET that is routed like a request, but is not reported to the balancer. */
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, parseKnown } from '@synod/core/toolkit';
-import { activeChecksNames, settleActiveChecks } from '../health/active-checks.js';
-import { discard } from './attempt.js';
-import { describeError, hasTimedOut } from './causes.js';
-import { FetchObserver } from './observers.js';
-import { initForAttempt, type OutgoingRequest, readPath } from './outgoing-request.js';
+import { activeChecksNames, settleActiveChecks } from '../../health/active-checks.js';
+import { discard } from '../attempts/attempt.js';
+import { initForAttempt, type OutgoingRequest, readPath } from '../attempts/outgoing-request.js';
+import { describeError, hasTimedOut } from '../blame/causes.js';
+import { FetchObserver } from '../dispatcher/fetch-observer.js';
+import type { HealthCheckOptions } from '../settings.js';
 import { pathAt, type ServerEndpoint } from './server.js';
 import type { Probe, ServerSet } from './server-set.js';
-import type { HealthCheckOptions } from './settings.js';
 
 /** Settings of health checks with the defaults filled in. */
 export interface HealthCheckSettings {

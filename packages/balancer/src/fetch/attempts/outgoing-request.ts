@@ -4,8 +4,8 @@
  */
 import { InvalidArgumentError } from '@synod/core';
 import { hideCredentials } from '@synod/core/toolkit';
-import { copyBinary, isBinary } from './binary.js';
-import { globalDispatcher } from './observers.js';
+import { copyBinary, isBinary } from '../bodies/binary.js';
+import { globalDispatcher } from '../dispatcher/fetch-observer.js';
 import { isRepeatable, sendAtMostOnce } from './repeating.js';
 
 /** A request before a server is chosen for it. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { FetchObserver } from './observers.js';
+import { FetchObserver } from './fetch-observer.js';
 
 const origin = 'http://10.0.0.1';
 const ignore = () => {};

@@ -3,16 +3,16 @@
  * arrived completely.
  */
 
+import { isAboutAnotherHost, isBlockedPort, isServerFault, wasNeverSent } from '../blame/error-codes.js';
+import { isNodeStream, type StreamBody } from '../bodies/stream-body.js';
+import { WatchedBody } from '../bodies/watched-body.js';
+import { FetchObserver } from '../dispatcher/fetch-observer.js';
+import { pathAt } from '../servers/server.js';
+import type { Balancing } from '../settings.js';
 import type { Choice } from './choice.js';
-import { isAboutAnotherHost, isBlockedPort, isServerFault, wasNeverSent } from './error-codes.js';
 import { Exchange } from './exchange.js';
-import { FetchObserver } from './observers.js';
 import { initForAttempt, type OutgoingRequest } from './outgoing-request.js';
-import { pathAt } from './server.js';
-import type { Balancing } from './settings.js';
-import { isNodeStream, type StreamBody } from './stream-body.js';
 import { startTimers, type TimeLimits } from './time-limits.js';
-import { WatchedBody } from './watched-body.js';
 
 /** Result of an attempt. */
 export type AttemptResult<Answer = Response> =

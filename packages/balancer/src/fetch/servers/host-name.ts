@@ -9,7 +9,7 @@
  * A request with a key must reach the right address at once, so it waits for a probe that writes nothing.
  */
 import { deferred } from '@synod/core/toolkit';
-import { isServerFault } from './error-codes.js';
+import { isServerFault } from '../blame/error-codes.js';
 
 /** Sends a request through an undici dispatcher. */
 export type Dispatch = (options: object, handler: object) => unknown;

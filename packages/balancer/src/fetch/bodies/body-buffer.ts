@@ -1,6 +1,7 @@
 /** The body of a response between its server and its reader, with back-pressure and the idle timeout. */
+
+import { IdleTimer } from '../attempts/time-limits.js';
 import { joinChunks } from './binary.js';
-import { IdleTimer } from './time-limits.js';
 
 /** The server's side of a body. */
 export interface BodySource {

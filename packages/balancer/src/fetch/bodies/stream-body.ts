@@ -4,8 +4,8 @@
  */
 import type { Readable } from 'node:stream';
 import { InvalidArgumentError } from '@synod/core';
+import type { Upload } from '../attempts/exchange.js';
 import { copyBinary } from './binary.js';
-import type { Upload } from './exchange.js';
 
 type Read = ReturnType<ReadableStreamDefaultReader<unknown>['read']>;
 

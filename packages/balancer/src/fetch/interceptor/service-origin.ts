@@ -4,8 +4,8 @@
  */
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, hideCredentials } from '@synod/core/toolkit';
-import { isIpOrigin, pathAt, type ServerEndpoint } from './server.js';
-import type { ServerSet } from './server-set.js';
+import { isIpOrigin, pathAt, type ServerEndpoint } from '../servers/server.js';
+import type { ServerSet } from '../servers/server-set.js';
 
 /** Number of redirect targets that are remembered, of each kind. */
 const targetsMax = 1000;

@@ -2,10 +2,11 @@
  * Observes a request through the callbacks of its undici handler. This shows when a response body has ended, without
  * reading the response.
  */
-import { isTimeout, proxyStatusOf } from './causes.js';
-import { Transfer } from './cut-bodies.js';
-import { isServerFault } from './error-codes.js';
-import type { ExchangeEnd } from './exchange.js';
+
+import type { ExchangeEnd } from '../attempts/exchange.js';
+import { isTimeout, proxyStatusOf } from '../blame/causes.js';
+import { isServerFault } from '../blame/error-codes.js';
+import { Transfer } from './transfers.js';
 
 /** Receives the events of a request. */
 export interface Observer {

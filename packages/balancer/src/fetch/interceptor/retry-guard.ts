@@ -4,8 +4,8 @@
  * cannot tell whether the rest belongs to the same version, which takes a strong ETag (RFC 9110 §15.3.7.3).
  */
 import { SynodError } from '@synod/core';
-import { headerOf } from './headers.js';
-import { isRepeatable } from './repeating.js';
+import { isRepeatable } from '../attempts/repeating.js';
+import { headerOf } from '../dispatcher/headers.js';
 
 /** Returns whether a handler is undici's `RetryHandler`, which belongs to one request. */
 export function isRetryHandler(handler: object): boolean {

@@ -3,14 +3,14 @@
  * caused by the caller (options, bodies) or by this machine (no file descriptors left), so only known network and
  * server errors count against a server.
  */
-import type { Outcome, Pick } from '../pick.js';
-import type { RequestLine } from './bad-urls.js';
-import { describeError, isCallersMistake, isTimeout } from './causes.js';
+import type { Outcome, Pick } from '../../pick.js';
+import type { RequestLine } from '../blame/bad-urls.js';
+import { describeError, isCallersMistake, isTimeout } from '../blame/causes.js';
+import type { Dispatch } from '../servers/host-name.js';
+import type { ServerEndpoint } from '../servers/server.js';
+import type { Destination, Probe } from '../servers/server-set.js';
+import type { Balancing } from '../settings.js';
 import type { Choice } from './choice.js';
-import type { Dispatch } from './host-name.js';
-import type { ServerEndpoint } from './server.js';
-import type { Destination, Probe } from './server-set.js';
-import type { Balancing } from './settings.js';
 
 /**
  * How a request to a server ended.

@@ -5,8 +5,8 @@
  * therefore use the name at first, and a probe observes where they connect. They can switch to IP addresses once the
  * dispatcher has been seen to connect directly to one of the name's addresses.
  */
-import { checkEndpoints, weightMin } from '../endpoint.js';
-import { withHost } from './headers.js';
+import { checkEndpoints, weightMin } from '../../endpoint.js';
+import { withHost } from '../dispatcher/headers.js';
 import { type Dispatch, HostName, limitedWait, refreshMs } from './host-name.js';
 import { endpointsOf, isIpOrigin, type Server, type ServerEndpoint } from './server.js';
 

@@ -7,7 +7,7 @@
  *   it (RFC 9112 §8).
  */
 import type { Socket } from 'node:net';
-import { joinChunks } from './binary.js';
+import { joinChunks } from '../bodies/binary.js';
 
 /** The part of undici's controller that stops and starts its parser. */
 interface Parser {

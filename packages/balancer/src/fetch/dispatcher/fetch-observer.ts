@@ -2,10 +2,10 @@
  * Observes a `fetch` call by wrapping undici's dispatcher, which sends all requests for Node's `fetch`: one for the
  * call, and another one for each redirect.
  */
-import type { Exchange, ExchangeEnd } from './exchange.js';
-import type { Dispatch } from './host-name.js';
+import type { Exchange, ExchangeEnd } from '../attempts/exchange.js';
+import type { Dispatch } from '../servers/host-name.js';
+import type { Destination } from '../servers/server-set.js';
 import { observeHandler, reportError } from './observed-handler.js';
-import type { Destination } from './server-set.js';
 
 /** Routes the request, and is told its progress. */
 type Tracker = Pick<Exchange, 'learnAddresses' | 'route' | 'starting' | 'statusReceived' | 'ended'>;
