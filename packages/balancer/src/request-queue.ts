@@ -3,6 +3,7 @@ import { parseInteger, parseKnown } from '@synod/core/toolkit';
 import type { Balancer } from './balancer.js';
 import type { Endpoint } from './endpoint.js';
 import type { NoEndpoint, Pick } from './pick.js';
+import type { Remembered } from './sticky-keys.js';
 import { checkDelay } from './value-checks.js';
 
 /** Settings of the queue for requests that find all servers full. */
@@ -27,14 +28,22 @@ export interface Waiter<E extends Endpoint> {
   fail(error: unknown): void;
 }
 
+/** A request in the queue. */
+interface Place<E extends Endpoint> {
+  readonly waiter: Waiter<E>;
+  readonly deadlineMs: number;
+  /** Saves a search for the key each time that the queue is served. */
+  remembered: Remembered | undefined;
+}
+
 /** Serves requests in their order, retries first. One that waits for a particular endpoint does not block the others. */
 export class RequestQueue<E extends Endpoint> {
   readonly #balancer: Balancer<E>;
   readonly #waitMs: number;
   readonly #lengthMax: number;
-  /** The waiting requests with their deadlines, in the order of both. */
-  readonly #retries = new Map<Waiter<E>, number>();
-  readonly #others = new Map<Waiter<E>, number>();
+  /** The waiting requests in the order of their arrival, and so of their deadlines. */
+  readonly #retries = new Map<Waiter<E>, Place<E>>();
+  readonly #others = new Map<Waiter<E>, Place<E>>();
 
   /** @throws InvalidArgumentError that names the first option that is not valid. */
   constructor(balancer: Balancer<E>, options: QueueOptions) {
@@ -52,15 +61,17 @@ export class RequestQueue<E extends Endpoint> {
 
   /** Time until the next request has waited too long, in milliseconds; `Infinity` if none waits. */
   dueInMs(nowMs: number): number {
-    const [retry = Number.POSITIVE_INFINITY] = this.#retries.values();
-    const [other = Number.POSITIVE_INFINITY] = this.#others.values();
-    return Math.min(retry, other) - this.#balancer.steadyMs(nowMs);
+    const deadlines = [this.#retries, this.#others].map(
+      (places) => places.values().next().value?.deadlineMs ?? Number.POSITIVE_INFINITY,
+    );
+    return Math.min(...deadlines) - this.#balancer.steadyMs(nowMs);
   }
 
   /** Adds a request. It is settled during this call if it need not wait, or must not. */
   add(waiter: Waiter<E>, nowMs: number): void {
     const isRetry = waiter.excluded.length > 0;
-    (isRetry ? this.#retries : this.#others).set(waiter, this.#balancer.steadyMs(nowMs) + this.#waitMs);
+    const deadlineMs = this.#balancer.steadyMs(nowMs) + this.#waitMs;
+    (isRetry ? this.#retries : this.#others).set(waiter, { waiter, deadlineMs, remembered: undefined });
     this.serve(nowMs);
     // A retry was admitted before, so it is not refused now.
     if (this.length > this.#lengthMax && this.#others.delete(waiter)) waiter.settle('queueFull');
@@ -75,10 +86,17 @@ export class RequestQueue<E extends Endpoint> {
   /** Settles the requests for which there is room now, and those that have waited too long. */
   serve(nowMs: number): void {
     const steadyMs = this.#balancer.steadyMs(nowMs);
-    for (const [waiter, deadlineMs] of this.#retries) this.#try(waiter, nowMs, steadyMs >= deadlineMs);
-    for (const [waiter, deadlineMs] of this.#others) {
-      const waits = this.#try(waiter, nowMs, steadyMs >= deadlineMs);
-      if (waits && !this.#balancer.hasRoom()) return;
+    for (const { waiter, deadlineMs } of this.#retries.values())
+      this.#try(waiter, nowMs, steadyMs >= deadlineMs);
+    // If one request still has to wait for the endpoint of its key, so do the later ones, and they need no pick.
+    const awaited = new Set<string>();
+    for (const place of this.#others.values()) {
+      if (place.remembered?.id === undefined) place.remembered = this.#balancer.remembered(place.waiter.key);
+      const id = place.remembered?.id;
+      if (id !== undefined && awaited.has(id)) continue;
+      if (!this.#try(place.waiter, nowMs, steadyMs >= place.deadlineMs)) continue;
+      if (!this.#balancer.hasRoom()) return;
+      if (id !== undefined) awaited.add(id);
     }
   }
 

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Balancer, type BalancerOptions } from './balancer.js';
 import type { Endpoint } from './endpoint.js';
 import { EndpointHealth } from './health/endpoint-health.js';
@@ -174,6 +174,20 @@ describe('the queue', () => {
     add('retry', ['b']);
     for (const id of 'aaa') free(id);
     expect(log).toEqual(['retry a', '1 a', '3 a']);
+  });
+
+  it('makes one pick for all requests that wait for one endpoint, and none of them misses a change', () => {
+    const { balancer, queue, log, add, free } = setUpQueue();
+    free('b');
+    for (let count = 0; count < 100; count++) add('onA');
+    const pick = vi.spyOn(balancer, 'pick');
+    queue.serve(49);
+    expect([pick.mock.calls.length, log]).toEqual([1, []]);
+    balancer.drain('a', 49, 0);
+    queue.serve(49);
+    expect(log).toEqual(['onA b']);
+    queue.serve(50);
+    expect([queue.length, log.length]).toEqual([0, 100]);
   });
 
   it('lets a key wait for its own endpoint without blocking others, and status() shows both', () => {

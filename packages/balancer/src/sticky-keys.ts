@@ -15,6 +15,11 @@ export interface StickyOptions {
   readonly keysMax?: number | undefined;
 }
 
+/** Where a key is remembered. `id` follows the key from one endpoint to the next, and is `undefined` once it is forgotten. */
+export interface Remembered {
+  readonly id: string | undefined;
+}
+
 /** A remembered key, in a list that is ordered by the latest use. */
 interface Session {
   readonly digest: number;
@@ -46,9 +51,9 @@ export class StickyKeys {
     this.#keysMax = parseInteger(keysMax, 'sticky.keysMax', 1, 10_000_000);
   }
 
-  /** Returns the id of the endpoint that is remembered for a key. */
-  idOf(key: string | number): string | undefined {
-    return this.#sessions.get(digestOf(key))?.id;
+  /** Returns where a key is remembered. */
+  find(key: string | number): Remembered | undefined {
+    return this.#sessions.get(digestOf(key));
   }
 
   /** Returns the number of keys that are remembered for an endpoint. */
