@@ -35,9 +35,13 @@ describe.each([
   ['requests', requestCases],
   ['responses', responseCases],
   ['redirects', redirectCases],
-  ['failures', failureCases],
 ])('%s', (_, cases) => {
   it.each(Object.entries(cases))('%s', async (_name, run) => void (await compare(run)));
+});
+
+describe('failures', () => {
+  // A read would be sent again if its connection has been used before.
+  it.each(Object.entries(failureCases))('%s', async (_, run) => void (await compare(run, { retriesMax: 0 })));
 });
 
 describe('request bodies', () => {

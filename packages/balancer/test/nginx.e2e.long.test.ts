@@ -83,9 +83,10 @@ it.for(['proxyNode', 'proxy'] as const)(
      proxy_set_header X-Forwarded-Host $http_host; proxy_set_header X-Forwarded-Proto $scheme;
      proxy_set_header X-Forwarded-For ${form === 'proxy' ? '""' : '$remote_addr'};`,
     );
-    for (const [name, { differs }] of Object.entries(proxyCases)) {
+    for (const [name, { differs, isResolvedByRequest }] of Object.entries(proxyCases)) {
       const [got, expected] = [await observeCase(ours, name), await observeCase(theirs, name)];
-      if (differs) expect.soft(got, `${name}: ${differs}`).not.toEqual(expected);
+      if (differs && !(isResolvedByRequest && form === 'proxy'))
+        expect.soft(got, `${name}: ${differs}`).not.toEqual(expected);
       else expect.soft(got, name).toEqual(expected);
     }
   },

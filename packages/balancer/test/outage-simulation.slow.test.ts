@@ -148,7 +148,7 @@ class Run {
     if (outage !== undefined && isFirst) this.#checkLate(server, outage);
     if (outage?.fault === 'hangs')
       await new Promise<void>((end) =>
-        signal ? signal.addEventListener('abort', () => end()) : this.#after(timeoutMs, end),
+        this.#usesSignals ? signal?.addEventListener('abort', () => end()) : this.#after(timeoutMs, end),
       );
     else if (outage === undefined) await new Promise<void>((end) => this.#after(tickMs, end));
     server.hasAnswered = outage === undefined;

@@ -11,6 +11,8 @@ interface ProxyCase {
   readonly answer?: (response: http.ServerResponse) => unknown;
   /** How this proxy is meant to differ from nginx. */
   readonly differs?: string;
+  /** Set if it differs only with `proxyNode`, because a `Request` has turned the target into a path. */
+  readonly isResolvedByRequest?: true;
 }
 
 const large = Buffer.alloc(2e6, 'abc');
@@ -28,7 +30,11 @@ export const proxyCases: Readonly<Record<string, ProxyCase>> = {
   query: { request: { path: '/a%20b/%2F;c?d=%26&e=+&f' } },
   'empty query': { request: { path: '/a?' } },
   'two slashes': { request: { path: '//localhost/a//b' } },
-  'absolute target': { request: { path: 'http://front/a?b' } },
+  'absolute target': {
+    request: { path: 'http://front/a?b' },
+    differs: 'refuses it',
+    isResolvedByRequest: true,
+  },
   'request headers': {
     request: {
       headers: {
@@ -85,7 +91,6 @@ export const proxyCases: Readonly<Record<string, ProxyCase>> = {
   'no HTTP': { answer: (response) => response.socket?.end('HTTP/1.1 200 OK\r\nbad header\r\n\r\n') },
   'named by the client': {
     request: { headers: { connection: 'x-hop', 'x-hop': '1' } },
-    differs: 'removes what Connection names',
   },
   'named by the server': {
     answer: answering(200, { connection: 'x-hop', 'x-hop': '1' }),
@@ -100,10 +105,10 @@ export const proxyCases: Readonly<Record<string, ProxyCase>> = {
     differs: 'removes them',
   },
   underscore: { request: { headers: { x_name: '1' } }, differs: 'keeps such names' },
-  'dot segments': { request: { path: '/a/../b' }, differs: 'resolves them' },
+  'dot segments': { request: { path: '/a/../b' }, differs: 'refuses them' },
   "redirect to the server's address": {
     answer: (response) => answering(302, { location: `http://${response.req.headers.host}/a` })(response),
-    differs: 'does not rewrite Location',
+    differs: 'rewrites Location to a path',
   },
 };
 

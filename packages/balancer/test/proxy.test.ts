@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import * as http from 'node:http';
 import { connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
-import { gunzipSync, gzipSync } from 'node:zlib';
+import { gunzipSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type BalancedFetchOptions, balancedFetch } from '../src/fetch/index.js';
 import { type ProxyOptions, proxy, proxyNode } from '../src/fetch/proxy/index.js';
@@ -48,7 +48,7 @@ describe.each([
   it('removes hop-by-hop headers and Expect, and replaces forwarded headers', async () => {
     a.handler = echo;
     const dropped = {
-      'x-hop': '1',
+      'http2-settings': 's',
       te: 'trailers',
       'proxy-authorization': 'p',
       expect: '100-continue',
@@ -66,6 +66,7 @@ describe.each([
       connection: 'X-Hop, x-forwarded-host',
       host: 'front',
       cookie: 'c=1',
+      'x-hop': 'may be that of a middleware',
     };
     const { headers } = await echoed((await start()).url, { method: 'POST', headers: sent }, 'body');
     expect(Object.keys(headers).filter((name) => name in dropped)).toEqual([]);
@@ -73,6 +74,7 @@ describe.each([
     expect(headers).toMatchObject({
       host: new URL(a.url).host,
       cookie: 'c=1',
+      'x-hop': 'may be that of a middleware',
       'x-forwarded-host': 'front',
       'x-forwarded-proto': 'http',
     });
@@ -104,10 +106,89 @@ describe.each([
   it("lets no target choose another host, or leave the server's path", async () => {
     const { url } = await start();
     const other = new URL(b.url).host;
-    for (const path of [`${b.url}/x`, `//${other}/x`, '/../x', '/y/%2E%2e/../x', '/..\\x', '/a%2Fb?c=/../'])
-      await ask(url, { path, headers: { host: other } });
-    const paths = ['/x', `//${other}/x`, '/x', '/x', '/x', '/a%2Fb?c=/../'];
+    const paths = [`//${other}/x`, '/a%2Fb?c=/../', '/files/.%2Fa.txt', '/a.b/..c'];
+    for (const path of paths) await ask(url, { path, headers: { host: other } });
     expect([a.requests, b.requests]).toEqual([paths.map((path) => `GET /api${path}`), []]);
+  });
+
+  it.each(['http://other/x', '/../x', '/./x', '/y/%2E%2e/x', '/y/.', '/y\\x', '/x#y', '*'])(
+    'refuses %s instead of resolving it after the checks of the application',
+    async (path) => {
+      const answers = [await ask((await start({}, { path })).url)];
+      // A `Request` has resolved its URL before the application sees it.
+      if (form === 'proxyNode') answers.push(await ask((await start()).url, { path }));
+      for (const { status, body } of answers) expect(`${status} ${body}`).toMatch(/^400 .*send a path/);
+      expect(a.requests).toEqual([]);
+    },
+  );
+
+  it('adds a missing slash to the option path, and encodes it', async () => {
+    await ask((await start({}, { path: 'users/é 1' })).url);
+    expect(a.requests).toEqual(['GET /api/users/%C3%A9%201']);
+  });
+
+  it('lets no other spelling bring back a header that the options set or remove', async () => {
+    a.handler = echo;
+    const { url } = await start({}, { headers: { 'X-User': 'ada', x_role: undefined } });
+    const forged = ['x_user', 'x.user', 'x-role', 'x_role', 'x_real_ip', 'transfer_encoding'];
+    const sent = Object.fromEntries([...forged.map((name) => [name, 'forged']), ['api_key', 'kept']]);
+    const { headers } = await echoed(url, { headers: sent });
+    expect(JSON.stringify(headers)).not.toContain('forged');
+    expect(headers).toMatchObject({ 'x-user': 'ada', api_key: 'kept' });
+  });
+
+  it('refuses two spellings of a header only if their values differ', async () => {
+    const { url } = await start();
+    expect((await ask(url, { headers: { 'x-user': 'a', x_user: 'b' } })).status).toBe(400);
+    expect((await ask(url, { headers: { 'x.user': 'a', x_user: 'b' } })).status).toBe(400);
+    expect((await ask(url, { headers: { 'x-user': 'a', x_user: 'a' } })).status).toBe(200);
+  });
+
+  it.each([
+    ['gzip', {}, 415],
+    ['gzip', { 'Content-Encoding': undefined }, 200],
+    ['identity', {}, 200],
+  ])('bytes that replace a body in %s, with the headers %o, get status %i', async (coding, headers, code) => {
+    const { url } = await start({}, { body: Buffer.from('text'), headers });
+    const sent = { method: 'PUT', headers: { 'content-encoding': coding } };
+    expect((await ask(url, sent, 'old')).status).toBe(code);
+  });
+
+  it('never sends a GET without its body', async () => {
+    a.handler = (_, response, body) => void response.end(body);
+    const { status, body } = await ask((await start()).url, { headers: { 'content-length': 6 } }, 'filter');
+    if (form === 'proxyNode' && !('fetch' in base)) expect(String(body)).toBe('filter');
+    else expect([status, a.requests]).toEqual([400, []]);
+  });
+
+  it('passes zstd only if it knows that the body is still encoded', async () => {
+    const encoded = zstdCompressSync('text');
+    a.handler = (_, response) => void response.setHeader('content-encoding', 'zstd').end(encoded);
+    const { status, body } = await ask((await start()).url);
+    if ('fetch' in base) expect(status).toBe(502);
+    else expect(body).toEqual(encoded);
+  });
+
+  it.each([
+    ['/api/new?q#f', '/new?q#f'],
+    ['/api', '/'],
+    ['/api?q', '/?q'],
+    ['/api//other.example', '/.//other.example'],
+    ['/api/\\other.example', '/./\\other.example'],
+    ['/apiary', undefined],
+    ['/api/../x', undefined],
+    ['@other.example/api', undefined],
+  ])("turns a redirect to the server's address and %s into %s", async (rest, path) => {
+    a.handler = (_, response) => void response.writeHead(302, { location: a.url + rest }).end();
+    expect((await ask((await start()).url)).headers.location).toBe(path ?? a.url + rest);
+  });
+
+  it('keeps a redirect to HTTPS, and one for a path that the options have replaced', async () => {
+    let location = `${a.url}/api/new`;
+    a.handler = (_, response) => void response.writeHead(302, { location }).end();
+    expect((await ask((await start({}, { path: '/other' })).url)).headers.location).toBe(location);
+    location = location.replace('http', 'https');
+    expect((await ask((await start()).url)).headers.location).toBe(location);
   });
 
   it('refuses a path that leaves the base path on servers that decode it first', async () => {
@@ -178,9 +259,10 @@ describe.each([
     a.handler = (_, response) => void response.write('', () => response.destroy());
     const { url } = await start({ firstByteTimeoutMs: longMs });
     expect((await ask(url, { method: 'POST' }, '?')).status).toBe(502);
-    expect(String((await ask(url, { method: 'POST', headers: { 'idempotency-key': '1' } }, '?')).body)).toBe(
-      'b',
-    );
+    expect((await ask(url, { method: 'POST', headers: { 'idempotency-key': '1' } }, '?')).status).toBe(502);
+    expect(b.requests).toEqual([]);
+    const repeating = await start({ firstByteTimeoutMs: longMs }, { isIdempotent: true });
+    expect(String((await ask(repeating.url, { method: 'POST' }, '?')).body)).toBe('b');
   });
 
   it('answers 504 after a timeout, and 503 without a server', async () => {
@@ -251,10 +333,64 @@ describe('proxyNode', () => {
     const { socket, upstream } = await start();
     a.handler = (_, response) => void response.write('1');
     socket.write('GET / HTTP/1.1\r\nhost: x\r\n\r\n'.repeat(2));
-    await expect.poll(() => a.requests.length).toBe(2);
+    await expect.poll(() => a.requests.length).toBe(1);
     socket.destroy();
     await expect.poll(() => upstream.balancer.status()[0]?.inFlight).toBe(0);
+    expect(a.requests).toHaveLength(1);
   });
+
+  it('executes pipelined writes in their order', async () => {
+    const { socket } = await start();
+    const executed: unknown[] = [];
+    a.handler = ({ method }, response) =>
+      void setTimeout(() => response.end(String(executed.push(method))), method === 'PUT' ? 50 : 0);
+    socket.write(
+      'PUT / HTTP/1.1\r\nhost: x\r\ncontent-length: 1\r\n\r\nxDELETE / HTTP/1.1\r\nhost: x\r\n\r\n',
+    );
+    await expect.poll(() => executed).toHaveLength(2);
+    expect(executed).toEqual(['PUT', 'DELETE']);
+  });
+
+  it("adds the server's lists to those of a middleware, in one line each", async () => {
+    const own = { vary: 'Cookie', 'cache-control': 'private', link: '<a>', 'content-type': 'text/own' };
+    const sent = {
+      vary: ['Accept', 'Origin'],
+      'cache-control': 'max-age=9',
+      link: '<a>',
+      'content-type': 'text/css',
+    };
+    a.handler = (_, response) => void response.setHeaders(new Map(Object.entries(sent))).end();
+    const upstream = balancedFetch([a.url]);
+    const url = await listen((request, response) => {
+      void proxyNode(upstream, request, response.setHeaders(new Headers(own)));
+    }, closing.signal);
+    const [response] = await once(http.get(url, { agent: false }), 'response');
+    expect(response.headersDistinct).toMatchObject({
+      vary: ['Cookie, Accept, Origin'],
+      'cache-control': ['private, max-age=9'],
+      link: ['<a>'],
+      'content-type': ['text/css'],
+    });
+  });
+
+  it.each(['x-user', 'X-User', 'x_user'])(
+    "lets no client remove or forge a middleware's %s",
+    async (name) => {
+      const seen = new Set<unknown>();
+      a.handler = ({ headers }, response) => {
+        seen.add([headers['x-user'], headers.x_user].filter(Boolean).join());
+        response.end();
+      };
+      const upstream = balancedFetch([a.url]);
+      const url = await listen((request, response) => {
+        request.headers[name] = 'checked';
+        void proxyNode(upstream, request, response);
+      }, closing.signal);
+      for (const headers of [{}, { connection: name }, { 'x-user': 'forged' }, { x_user: 'forged' }])
+        await ask(url, { headers });
+      expect([...seen]).toEqual(['checked']);
+    },
+  );
 
   it('keeps a connection usable after an upload that no server has read', async () => {
     const { socket, upstream } = await start();

@@ -26,6 +26,8 @@ export type RetriedRequest = AnyRequest & {
   readonly isRepeatable: boolean;
   /** Overrides `keyOf`. */
   readonly key: string | undefined;
+  /** Whether it asks for a WebSocket. It is not hedged then, because two servers would each start a session. */
+  readonly isHandshake?: boolean;
 };
 
 /** Sends the attempts of one request. */
@@ -63,7 +65,6 @@ export class Upstream {
       firstByteTimeoutMs: options.firstByteTimeoutMs,
       idleTimeoutMs: options.idleTimeoutMs,
       hasCustomFetch: options.fetch !== undefined,
-      isHedging: hedging !== undefined,
       // The `fetch` of a browser throws if it is called as a method of another object.
       fetch: options.fetch?.bind(undefined) ?? ((...args) => fetch(...args)),
     };
@@ -109,6 +110,8 @@ export class Upstream {
     this.#budget.request(settings.nowMs());
     const key = request.key ?? keyFor(settings, request);
     const tried: string[] = [];
+    /** Ids of the servers at which the request has met a stale connection. Each is excused once. */
+    const hadStale: string[] = [];
     let last: AttemptResult<Answer> | undefined;
     for (let attempts = 0; ; attempts++) {
       const picking = settings.waiters.pick(key, tried, signal) ?? pickServer(settings, key, tried);
@@ -118,12 +121,19 @@ export class Upstream {
         return last;
       }
       if (last?.type === 'response') sender.discard(last.response);
+      const mayRepeat = request.isRepeatable && sender.body() === 'kept' && attempts < this.#retriesMax;
+      choice.excusesStale = mayRepeat && !hadStale.includes(choice.pick.endpoint.id);
       last = await this.#sendOnce(request, choice, sender);
       if (last.type === 'response' && !last.failed) {
         this.#hedging?.answered(last.latencyMs);
         return last;
       }
       if (attempts >= this.#retriesMax || !isRetryable(request, last, sender)) return last;
+      if (last.exchange.blame?.party === 'connection') {
+        // The server does not count as tried, so a session stays on it.
+        hadStale.push(...tried.splice(tried.indexOf(last.exchange.endpoint.id), 1));
+        continue;
+      }
       // The failure may have started a DNS lookup. Wait for it, because it can find new servers for the retry.
       const recheck = settings.servers.prepare(true);
       if (recheck !== undefined) await untilAborted(recheck, signal);
@@ -137,19 +147,20 @@ export class Upstream {
    * could be refused (404, 409, 412) because the original has succeeded, and that answer could arrive first.
    */
   #sendOnce<Answer>(
-    { method, isRepeatable }: RetriedRequest,
+    { method, isRepeatable, isHandshake }: RetriedRequest,
     choice: Choice,
     sender: Sender<Answer>,
   ): Promise<AttemptResult<Answer>> {
     const first = sender.start(choice);
     const hedging = this.#hedging;
-    const waitMs = method === 'GET' || method === 'HEAD' ? hedging?.waitMs : undefined;
+    const waitMs = (method === 'GET' || method === 'HEAD') && !isHandshake ? hedging?.waitMs : undefined;
     if (waitMs === undefined || !isRepeatable || sender.body() !== 'kept') return first.result;
     return within(first.result, waitMs).then((early) => {
       if (early !== undefined) return early;
       const { settings } = this;
       const other = hedging?.tryHedge(settings.nowMs()) && pickServer(settings, choice.key, choice.tried);
       if (!other || other instanceof NoServerError) return first.result;
+      other.excusesStale = choice.excusesStale;
       return firstGood(first, sender.start(other), sender);
     });
   }
@@ -168,16 +179,17 @@ function isRetryable<Answer>(
   sender: Sender<Answer>,
 ): boolean {
   const body = sender.body();
-  if (signal?.aborted === true || body === 'spent') return false;
+  const { blame } = last.exchange;
+  if (signal?.aborted === true || body === 'spent' || blame?.party === 'request') return false;
   if (last.type === 'error' && last.wasNeverSent) return true;
-  return body === 'kept' && isRepeatable && (last.type === 'response' || last.isServerFault);
+  return body === 'kept' && isRepeatable && (last.type === 'response' || blame?.isTransient === true);
 }
 
 /**
  * Returns whether an untried server is left and the budget allows a retry. The budget protects working servers from
  * repeated requests, but the crash of one busy server should not exhaust it. So a retry is free in these cases:
  *
- * - The request was never sent.
+ * - The request was never sent, or a drain has cut it.
  * - The server that failed is ejected (`share` is 0), and an untried server is healthy and has no recent failure.
  * - The only attempt so far got no response, and all servers with a weight above 0 are ejected.
  */
@@ -190,7 +202,7 @@ function admitRetry(
   const servers = balancer.status();
   const untried = servers.filter(({ endpoint, weight }) => weight > 0 && !tried.includes(endpoint.id));
   if (untried.length === 0) return false;
-  if (last.type === 'error' && last.wasNeverSent) return true;
+  if (last.type === 'error' && (last.wasNeverSent || last.exchange.blame?.party === 'drain')) return true;
   if (servers.some(({ endpoint, share }) => share === 0 && endpoint.id === tried.at(-1))) {
     const suspects = new Set(health === false ? [] : health.suspects?.());
     if (untried.some(({ endpoint, share }) => share > 0 && !suspects.has(endpoint.id))) return true;

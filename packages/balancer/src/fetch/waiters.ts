@@ -1,9 +1,10 @@
 /** Promises and a timer for those who wait on a balancer: requests in its queue, and callers of `drain`. */
-import { SynodError } from '@synod/core';
-import { checkSignal, deferred, describeValue, onAbort, parseKnown } from '@synod/core/toolkit';
+import { InvalidArgumentError, SynodError } from '@synod/core';
+import { checkSignal, deferred, describeValue, onAbort, parseKnown, parseNumber } from '@synod/core/toolkit';
 import type { Balancer } from '../balancer.js';
 import { type QueueOptions, RequestQueue, type Waiter } from '../request-queue.js';
 import { type Choice, choiceOf } from './attempts/choice.js';
+import type { OpenAttempts } from './attempts/open-attempts.js';
 import type { NoServerError, ServerEndpoint } from './servers/server.js';
 
 /** Settings of a drain. */
@@ -13,7 +14,13 @@ export interface DrainOptions {
    * it is idle. A further drain can only shorten the time. Default: `sticky.idleMs`.
    */
   readonly keepStickyMs?: number | undefined;
-  /** Ends the wait, but not the drain. Default: none. */
+  /**
+   * Time from the call until the server's open requests, streams and WebSockets are ended, in milliseconds. A request
+   * without a response is then retried if that is safe. It must be longer than the time for keys, unless that is 0.
+   * Of several cuts the earliest applies, and `resume` cancels all. Default: nothing is ended.
+   */
+  readonly cutAfterMs?: number | undefined;
+  /** Ends the wait, but not the drain or its cut. Default: none. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -21,7 +28,12 @@ interface Host {
   readonly balancer: Balancer<ServerEndpoint>;
   readonly nowMs: () => number;
   readonly runGuarded: (task: () => void) => void;
+  readonly openAttempts: OpenAttempts;
+  /** 0 without the option `sticky`. */
+  readonly stickyIdleMs: number;
 }
+
+const drainNames = ['keepStickyMs', 'cutAfterMs', 'signal'];
 
 /** Time between checks while anyone waits. A health policy reports no recovery, and keys expire without an event. */
 const checkMs = 50;
@@ -30,7 +42,7 @@ const checkMs = 50;
 export class Waiters {
   readonly #host: Host;
   readonly #queue: RequestQueue<ServerEndpoint> | undefined;
-  /** For each pending drain, a function that settles it if it has ended. */
+  /** For each pending drain and cut, a function that acts if its time has come. */
   readonly #drains = new Set<() => void>();
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -89,10 +101,12 @@ export class Waiters {
   drain(id: string, options: DrainOptions = {}): Promise<void> {
     const { balancer, nowMs } = this.#host;
     try {
-      const { keepStickyMs, signal } = parseKnown(options, 'options', ['keepStickyMs', 'signal']);
+      const { keepStickyMs, cutAfterMs, signal } = parseKnown(options, 'options', drainNames);
       checkSignal(signal);
+      if (cutAfterMs !== undefined) checkCut(cutAfterMs, keepStickyMs ?? this.#host.stickyIdleMs);
       if (signal?.aborted) throw drainAborted(id, 'its signal was aborted before it began', signal.reason);
       balancer.drain(id, nowMs(), keepStickyMs);
+      if (cutAfterMs !== undefined) this.#cutAt(id, balancer.steadyMs(nowMs()) + cutAfterMs);
       return this.#untilDrained(id, signal);
     } catch (error) {
       return Promise.reject(error);
@@ -113,8 +127,26 @@ export class Waiters {
       balancer.advance(nowMs());
       this.#queue?.serve(nowMs());
     });
-    for (const check of this.#drains) check();
+    for (const check of [...this.#drains]) if (this.#drains.has(check)) check();
     this.#setTimer();
+  }
+
+  /** Cuts the attempts of a server from a time on, until its drain has ended. */
+  #cutAt(id: string, atMs: number): void {
+    const { balancer, nowMs, runGuarded, openAttempts } = this.#host;
+    const error = new SynodError({
+      code: 'ABORTED',
+      message: `the request was cut, because the drain of ${describeValue(id)} has reached its cutAfterMs`,
+      effect: 'unknown',
+    });
+    const check = () => {
+      // The end of each attempt runs the checks again, which must not include this one.
+      this.#drains.delete(check);
+      if (balancer.drainState(id) !== 'draining') return;
+      runGuarded(() => balancer.steadyMs(nowMs()) >= atMs && openAttempts.cut(id, error));
+      if (balancer.drainState(id) === 'draining') this.#drains.add(check);
+    };
+    this.#drains.add(check);
   }
 
   /** The promise causes no unhandled rejection, so a caller may start a drain and resume the server without waiting. */
@@ -157,6 +189,14 @@ export class Waiters {
       );
     }
   }
+}
+
+function checkCut(cutAfterMs: number, keepStickyMs: number): void {
+  parseNumber(cutAfterMs, 'cutAfterMs', 0);
+  if (parseNumber(keepStickyMs, 'keepStickyMs', 0) === 0 || cutAfterMs > keepStickyMs) return;
+  throw new InvalidArgumentError(
+    `cutAfterMs is ${cutAfterMs}, but keys stay for ${keepStickyMs} ms, so requests that have just begun would be cut: pass a shorter keepStickyMs, such as 0`,
+  );
 }
 
 function drainAborted(id: string, why: string, cause?: unknown): SynodError {

@@ -3,7 +3,8 @@
  * arrived completely.
  */
 
-import { isAboutAnotherHost, isBlockedPort, isServerFault, wasNeverSent } from '../blame/error-codes.js';
+import { endOfUnobserved } from '../blame/blame.js';
+import { isBlockedPort, wasNeverSent } from '../blame/error-codes.js';
 import { isNodeStream, type StreamBody } from '../bodies/stream-body.js';
 import { WatchedBody } from '../bodies/watched-body.js';
 import { FetchObserver } from '../dispatcher/fetch-observer.js';
@@ -18,6 +19,7 @@ import { startTimers, type TimeLimits } from './time-limits.js';
 export type AttemptResult<Answer = Response> =
   | {
       readonly type: 'response';
+      readonly exchange: Exchange;
       readonly response: Answer;
       /** Whether its status counts as a failure of the server. */
       readonly failed: boolean;
@@ -28,14 +30,14 @@ export type AttemptResult<Answer = Response> =
       readonly type: 'error';
       /** Error of `fetch`. */
       readonly error: unknown;
-      /** Whether the error may be specific to the server, so that another one may succeed. */
-      readonly isServerFault: boolean;
-      /** Whether the error occurred before any part of the request was sent, and is not due to the request itself. */
+      readonly exchange: Exchange;
+      /** Whether the error occurred before any part of the request was sent. */
       readonly wasNeverSent: boolean;
     };
 
 /** An attempt in flight. */
 export interface Attempt<Answer = Response> {
+  readonly exchange: Exchange;
   /** Settles when the answer has begun or the attempt has failed. Never rejects. */
   readonly result: Promise<AttemptResult<Answer>>;
   /** Cancels the request. Call this when the attempt's result is no longer needed. */
@@ -50,8 +52,6 @@ export interface AttemptSettings extends Balancing, TimeLimits {
   readonly hasCustomFetch: boolean;
   /** Set once `fetch` has been seen to use the dispatcher that it gets. */
   usesDispatcher?: true;
-  /** Whether hedging is enabled, so that attempts may be cancelled. */
-  readonly isHedging: boolean;
 }
 
 /**
@@ -70,28 +70,25 @@ export function startAttempt(
 ): Attempt {
   const { endpoint } = choice.pick;
   const { origin } = endpoint;
-  const { attemptTimeoutMs, firstByteTimeoutMs, idleTimeoutMs, isHedging } = settings;
+  const { firstByteTimeoutMs, idleTimeoutMs } = settings;
   const awaitsFirstByte = firstByteTimeoutMs !== undefined;
-  const exchange = new Exchange(outgoing, choice, settings, {
+  const own = new AbortController();
+  const signal = outgoing.signal ? AbortSignal.any([own.signal, outgoing.signal]) : own.signal;
+  const caller = {
     signal: outgoing.signal,
     upload,
     awaitsFirstByte,
-  });
-  const observer = new FetchObserver(exchange, origin);
-  // Only hedging and the time limits need a separate AbortController. Without them, `fetch` gets the caller's
-  // signal directly.
-  const own =
-    isHedging || awaitsFirstByte || attemptTimeoutMs !== undefined ? new AbortController() : undefined;
-  const timers = startTimers(settings, (error) => {
+    abort: own.abort.bind(own),
+    ...outgoing.client,
+  };
+  const exchange = new Exchange(outgoing, choice, settings, caller);
+  const observer = new FetchObserver(exchange, origin, outgoing.isRepeatable);
+  const timers = startTimers(settings, caller.upload, (error) => {
     exchange.ended('failure', error);
-    own?.abort(error);
+    own.abort(error);
   });
-  const signal =
-    own && outgoing.signal
-      ? AbortSignal.any([own.signal, outgoing.signal])
-      : (own?.signal ?? outgoing.signal);
   const callFetch = (): Promise<Response> => {
-    const init = initForAttempt(outgoing, signal ?? null, settings.hasCustomFetch);
+    const init = initForAttempt(outgoing, signal, settings.hasCustomFetch);
     if (upload !== undefined) init.body = upload.open();
     return settings.fetch(`${origin}${pathAt(endpoint, outgoing.path)}`, observer.attachTo(init));
   };
@@ -115,40 +112,28 @@ export function startAttempt(
       const hasFailed = response === undefined && outgoing.signal?.aborted !== true;
       if (hasFailed) observer.rejected(error);
       observer.settled();
-      // `observer` finds the cause of an error by hooking into undici, Node's HTTP client. If the hook was not used, as
-      // in a browser, the cause is unknown. Blame the server then, because the caller's arguments were validated. But
-      // if this `fetch` normally uses the hook, it has failed before it got that far, for example in a wrapper.
       const isUnknown = hasFailed && !observer.isUsed;
-      const isBlamed = isUnknown && (!settings.usesDispatcher || showsFault(error, origin));
-      exchange.ended(isBlamed ? 'failure' : 'cancelled', error);
+      const end = isUnknown ? endOfUnobserved(error, origin, settings.usesDispatcher === true) : 'cancelled';
+      exchange.ended(end, error);
       if (response !== undefined) discard(response);
       const isUnsent = observer.isUsed
         ? !observer.hasStarted
         : showsUnsent(error, outgoing, origin, observer) ||
           (isBlockedPort(error) && !settings.hasCustomFetch);
-      return {
-        type: 'error',
-        error,
-        isServerFault: exchange.verdict === 'failure' || (isUnknown && !exchange.isCallersFault),
-        wasNeverSent: isUnsent && response === undefined && !exchange.isCallersFault,
-      };
+      return { type: 'error', exchange, error, wasNeverSent: isUnsent && response === undefined };
     } finally {
       if (observer.isUsed) settings.usesDispatcher = true;
       timers?.stop();
     }
   };
   return {
+    exchange,
     result: send(),
     cancel: () => {
       exchange.ended('cancelled');
-      own?.abort();
+      own.abort();
     },
   };
-}
-
-/** Returns whether the error of a `fetch` that could not be observed is enough to blame the server. */
-function showsFault(error: unknown, origin: string): boolean {
-  return isBlockedPort(error) || (isServerFault(error) && !isAboutAnotherHost(error, origin));
 }
 
 /**
@@ -177,7 +162,7 @@ function resultOf(
   // If the end of the body cannot be observed, the request counts as in flight only until the status line arrives.
   if (!isWatched && (!observer.isUsed || response.body === null)) exchange.ended('success');
   const { hasFailingStatus: failed, latencyMs = 0 } = exchange;
-  return { type: 'response', response, failed, latencyMs };
+  return { type: 'response', exchange, response, failed, latencyMs };
 }
 
 /** Cancels the body of a response that is not used, so that its connection becomes free. */

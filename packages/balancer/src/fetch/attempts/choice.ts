@@ -9,6 +9,8 @@ export interface Choice {
   readonly key: string | undefined;
   /** Ids of the servers that the request has tried, including this one. */
   readonly tried: string[];
+  /** Whether the request gets another attempt if its connection is stale. The retry loop sets it. */
+  excusesStale: boolean;
 }
 
 /** Converts the result of a pick, and adds its server to `tried`. */
@@ -19,5 +21,5 @@ export function choiceOf(
 ): Choice | NoServerError {
   if (typeof result === 'string') return new NoServerError(result);
   tried.push(result.endpoint.id);
-  return { pick: result, key, tried };
+  return { pick: result, key, tried, excusesStale: false };
 }

@@ -1,89 +1,60 @@
-/**
- * One request to one server, and how it ended. The outcome is reported to the balancer exactly once. Most errors are
- * caused by the caller (options, bodies) or by this machine (no file descriptors left), so only known network and
- * server errors count against a server.
- */
-import type { Outcome, Pick } from '../../pick.js';
+/** One request to one server. Collects the facts for `blame`, and reports the outcome to the balancer exactly once. */
+import type { Pick } from '../../pick.js';
 import type { RequestLine } from '../blame/bad-urls.js';
-import { describeError, isCallersMistake, isTimeout } from '../blame/causes.js';
+import { type Blame, blame, type Caller, type ExchangeEnd, resultOfStatus } from '../blame/blame.js';
 import type { Dispatch } from '../servers/host-name.js';
 import type { ServerEndpoint } from '../servers/server.js';
 import type { Destination, Probe } from '../servers/server-set.js';
 import type { Balancing } from '../settings.js';
 import type { Choice } from './choice.js';
+import type { OpenAttempt } from './open-attempts.js';
 
-/**
- * How a request to a server ended.
- *
- * - `success`: the response has arrived completely, whatever its status.
- * - `failure`: an error of the server or the network.
- * - `localFailure`: any other error, such as a lack of file descriptors.
- * - `timeout`: the caller's time limit passed.
- * - `cancelled`: the caller aborted it for another reason.
- */
-export type ExchangeEnd = 'success' | 'failure' | 'localFailure' | 'timeout' | 'cancelled';
-
-/**
- * A response whose body stays open for longer than this many milliseconds is treated as a long-lived stream. If it
- * breaks off, that does not count against the server.
- */
-const streamMs = 5000;
-
-/** What an exchange can find out about the caller of its request. */
-interface Caller {
-  /**
-   * The caller's signal, whose `reason` distinguishes a timeout from other aborts. Some versions of `fetch` do not pass
-   * that reason on to undici's dispatcher.
-   */
-  readonly signal?: AbortSignal | undefined;
-  /** Set if the body of the request is a stream. */
-  readonly upload?: Upload | undefined;
+/** The side of an exchange that sends its request. */
+interface Sending extends Caller {
   /** Whether the server has answered only with the first byte of its body, and not with its status line. */
   readonly awaitsFirstByte?: boolean;
-}
-
-/** The progress of a request body that is a stream. */
-export interface Upload {
-  /** Whether the caller's stream has failed. */
-  readonly hasFailed: boolean;
-  /** Whether the request waits for the next chunk of the caller's stream. */
-  readonly isStalled: boolean;
+  /** Aborts the request for a drain. The interceptor has no drains. */
+  readonly abort?: (error: Error) => void;
 }
 
 /** A request to one server. It counts as in flight until {@link Exchange.ended}. */
-export class Exchange {
+export class Exchange implements OpenAttempt {
   readonly #request: RequestLine;
   readonly #choice: Choice;
   #pick: Pick<ServerEndpoint>;
   readonly #balancing: Balancing;
-  readonly #caller: Caller;
+  readonly #caller: Sending;
   #startedAtMs: number;
   /** Whether undici has been seen to write the request. */
   #hasStarted = false;
   #probe: Probe | undefined;
   #status = 0;
   #isAnswered = false;
-  #hasStalled = false;
-  /** Time from the start to the answer, in milliseconds; `undefined` until then. See {@link Caller.awaitsFirstByte}. */
+  #answeredAtMs: number | undefined;
+  #hadSlowReader = false;
+  #isOver = false;
+  place: number | undefined;
+  /** Time from the start, or from the last move of the upload, to the answer, in milliseconds; `undefined` until then. See {@link Sending.awaitsFirstByte}. */
   latencyMs: number | undefined;
   /** Whether the server has answered with a status that counts as a failure. */
   hasFailingStatus = false;
-  /**
-   * What the request shows about the server's health; `undefined` while it is in flight. `failure` means that the
-   * server is unavailable, and `error` that it answered with an error such as 500. `cancelled` allows no conclusion.
-   */
-  verdict: Outcome['result'] | undefined;
-  /** Whether the request has failed because of its arguments or its body, and so would fail on any server. */
-  isCallersFault = false;
+  /** Whose fault its end is; `undefined` while it is in flight, and if the user's clock has thrown. */
+  blame: Blame | undefined;
 
   /** @param choice - The balancer's choice of server. It is reported to the balancer as done when the exchange ends. */
-  constructor(request: RequestLine, choice: Choice, balancing: Balancing, caller: Caller) {
+  constructor(request: RequestLine, choice: Choice, balancing: Balancing, caller: Sending) {
     this.#request = request;
     this.#caller = caller;
     this.#choice = choice;
     this.#pick = choice.pick;
     this.#balancing = balancing;
     this.#startedAtMs = balancing.nowMs();
+    if (caller.abort !== undefined) balancing.openAttempts.add(this);
+  }
+
+  /** The server. */
+  get endpoint(): ServerEndpoint {
+    return this.#pick.endpoint;
   }
 
   /**
@@ -119,12 +90,17 @@ export class Exchange {
    * @throws Any exception that the caller's `isFailure` throws.
    */
   statusReceived(status: number): void {
-    if (status < 200 || this.verdict !== undefined) return;
-    const latencyMs = this.#balancing.nowMs() - this.#startedAtMs;
-    if (!this.#caller.awaitsFirstByte) this.latencyMs = latencyMs;
+    if (status < 200 || this.#isOver) return;
+    const nowMs = this.#balancing.nowMs();
+    if (!this.#caller.awaitsFirstByte) this.#measureLatency(nowMs);
     this.#status = status;
     this.hasFailingStatus = this.#balancing.isFailure(status);
-    if (this.hasFailingStatus) this.latencyMs = latencyMs;
+    if (this.hasFailingStatus) this.#measureLatency(nowMs);
+  }
+
+  /** Records the status 101. The request stays in flight while its connection is open. */
+  upgraded(): void {
+    this.#status = 101;
   }
 
   /**
@@ -137,16 +113,23 @@ export class Exchange {
     this.#isAnswered = true;
     const { balancer, silentServers, nowMs, runGuarded } = this.#balancing;
     runGuarded(() => {
-      this.latencyMs ??= nowMs() - this.#startedAtMs;
-      silentServers.beforeStatus.answered(this.#pick.endpoint.id, this.latencyMs);
+      const atMs = this.#answeredAtMs ?? nowMs();
+      const latencyMs = this.latencyMs ?? this.#measureLatency(atMs);
+      silentServers.beforeStatus.answered(this.endpoint.id, latencyMs, atMs);
       balancer.answered(this.#pick, resultOfStatus(this.#status));
     });
   }
 
-  /** Ends the request after `idleTimeoutMs`. Unlike a broken connection, that counts however old the stream is. */
-  stalled(error: unknown): void {
-    this.#hasStalled = true;
-    this.ended('failure', error);
+  /** Records that the server has to wait until more of its response has been read. */
+  waitsForReader(): void {
+    this.#hadSlowReader = true;
+  }
+
+  /** Ends and aborts the request for a drain. */
+  cut(error: Error): void {
+    if (this.#isOver) return;
+    this.ended('cut');
+    this.#caller.abort?.(error);
   }
 
   /**
@@ -158,31 +141,53 @@ export class Exchange {
    * @param error - The error of a failure.
    */
   ended(end: ExchangeEnd, error?: unknown): void {
-    if (this.verdict !== undefined) return;
-    this.verdict = 'cancelled';
+    if (this.#isOver) return;
+    this.#isOver = true;
     this.#probe?.ended();
-    const { balancer, servers, runGuarded } = this.#balancing;
-    runGuarded(() => {
-      const nowMs = this.#balancing.nowMs();
-      const actualEnd = end === 'cancelled' && isTimeout(this.#caller.signal?.reason) ? 'timeout' : end;
-      const hasError = end === 'failure' || end === 'localFailure';
-      this.isCallersFault =
-        hasError && !this.hasFailingStatus && (this.#caller.upload?.hasFailed || isCallersMistake(error));
-      const isExcused = this.isCallersFault || ((!hasError || isTimeout(error)) && this.#waitsForCaller());
-      const verdict = isExcused ? 'cancelled' : this.#judge(actualEnd, nowMs);
-      this.verdict = verdict;
-      const result = verdict === 'cancelled' && !isExcused ? this.#excusedResult(actualEnd) : verdict;
-      const isBadUrl = this.#isBadUrl(verdict, nowMs);
-      balancer.done(this.#pick, {
-        result,
-        isExcused: isBadUrl || result !== verdict,
-        cause: result === 'success' ? undefined : this.#cause(actualEnd, error),
-        nowMs,
-        latencyMs: this.latencyMs,
-      });
-      if (verdict === 'failure') servers.failed(this.#pick.endpoint, nowMs);
-    });
-    this.#balancing.waiters.wake();
+    const { openAttempts, runGuarded, waiters } = this.#balancing;
+    openAttempts.remove(this);
+    runGuarded(() => this.#report(end, error));
+    waiters.wake();
+  }
+
+  #report(end: ExchangeEnd, error: unknown): void {
+    const balancing = this.#balancing;
+    const nowMs = balancing.nowMs();
+    const { endpoint, latencyMs } = this;
+    const ending = {
+      end,
+      error,
+      nowMs,
+      id: endpoint.id,
+      request: this.#request,
+      key: this.#choice.key,
+      caller: this.#caller,
+      hasStarted: this.#hasStarted,
+      status: this.#status,
+      hasFailingStatus: this.hasFailingStatus,
+      latencyMs,
+      answerMs: nowMs - (this.#answeredAtMs ?? nowMs),
+      waitedMs: this.#waitedMs(nowMs),
+      hadSlowReader: this.#hadSlowReader,
+      excusesStale: this.#choice.excusesStale,
+    };
+    this.blame = blame(ending, balancing);
+    const { party, result, isExcused, cause } = this.blame;
+    balancing.balancer.done(this.#pick, { result, isExcused, cause, nowMs, latencyMs });
+    if (party === 'server') balancing.servers.failed(endpoint, nowMs);
+  }
+
+  #measureLatency(nowMs: number): number {
+    this.#answeredAtMs = nowMs;
+    this.latencyMs = this.#waitedMs(nowMs);
+    return this.latencyMs;
+  }
+
+  /** The duration of an upload depends on its caller, so the server's time counts from its last move. */
+  #waitedMs(nowMs: number): number {
+    const movedAtMs = this.#caller.upload?.movedAtMs;
+    const sinceStartMs = nowMs - this.#startedAtMs;
+    return movedAtMs === undefined ? sinceStartMs : Math.min(sinceStartMs, performance.now() - movedAtMs);
   }
 
   /** Replaces the pick of a host name by that of one of its addresses, if they have become known since. */
@@ -190,7 +195,7 @@ export class Exchange {
     const { balancer, nowMs } = this.#balancing;
     const { id } = this.#pick.endpoint;
     const { key, tried } = this.#choice;
-    if (this.verdict !== undefined) return;
+    if (this.#isOver) return;
     this.#startedAtMs = nowMs();
     const others = balancer.status().filter(({ endpoint }) => endpoint.hashedAs?.id !== id);
     const excluded = others.map(({ endpoint }) => endpoint.id);
@@ -200,70 +205,4 @@ export class Exchange {
     this.#pick = pick;
     tried[tried.lastIndexOf(id)] = pick.endpoint.id;
   }
-
-  /** Returns whether the server cannot answer yet, because the caller has not supplied the rest of the body. */
-  #waitsForCaller(): boolean {
-    return this.#hasStarted && this.latencyMs === undefined && this.#caller.upload?.isStalled === true;
-  }
-
-  /** Decides what the end of the request says about the server. */
-  #judge(end: ExchangeEnd, nowMs: number): Outcome['result'] {
-    const { beforeStatus, inBody } = this.#balancing.silentServers;
-    const { id } = this.#pick.endpoint;
-    const hasStatus = this.latencyMs !== undefined;
-    const isStream = hasStatus && nowMs - this.#startedAtMs - (this.latencyMs ?? 0) > streamMs;
-    if (isStream && end !== 'success' && !this.hasFailingStatus && !this.#hasStalled) return 'cancelled';
-    if (this.hasFailingStatus || end === 'failure') return 'failure';
-    const { key } = this.#choice;
-    const passesChecks = this.#balancing.passingChecks.has(id);
-    // The time limit of one caller with a key could eject a server alone. Leave that to the checks and other callers.
-    if (end === 'timeout' && !hasStatus && !(passesChecks && key !== undefined)) return 'failure';
-    if (end === 'success') inBody.answered(id, this.latencyMs ?? 0);
-    if (end === 'success' || (end === 'cancelled' && hasStatus)) return resultOfStatus(this.#status) ?? end;
-    if (end === 'localFailure') return resultOfStatus(this.#status) ?? 'cancelled';
-    // A passed health check is better evidence than a caller who has given up, for example with a stop button.
-    if (end === 'cancelled' && this.#caller.signal?.aborted && passesChecks) return 'cancelled';
-    // The request was aborted before the response, or timed out during a body that may be endless by design. Neither
-    // proves a fault, so `abandoned` reports a failure only if this keeps happening to the server.
-    return (hasStatus ? inBody : beforeStatus).abandoned(id, nowMs - this.#startedAtMs, key)
-      ? 'failure'
-      : 'cancelled';
-  }
-
-  /**
-   * Returns the result for the statistics when `verdict` is `cancelled`. The server is not blamed for such a request,
-   * but the statistics still show whether it failed.
-   */
-  #excusedResult(end: ExchangeEnd): Outcome['result'] {
-    if (end === 'failure' || end === 'localFailure') return 'failure';
-    return resultOfStatus(this.#status) ?? 'cancelled';
-  }
-
-  /** Records the outcome in `badUrls`. Returns whether a failure is blamed on the URL instead of the server. */
-  #isBadUrl(verdict: Outcome['result'], nowMs: number): boolean {
-    const { badUrls } = this.#balancing;
-    const { id } = this.#pick.endpoint;
-    if (verdict === 'failure') return badUrls.failed(id, this.#request, nowMs);
-    if (this.latencyMs !== undefined) badUrls.answered(id, this.#request, nowMs);
-    return false;
-  }
-
-  /** Says why the request did not succeed. */
-  #cause(end: ExchangeEnd, error: unknown): string {
-    if (this.hasFailingStatus) return `status ${this.#status}`;
-    if (end === 'localFailure' && this.#status >= 300 && this.#status < 400) return 'redirect not followed';
-    if (end === 'failure' || end === 'localFailure') return describeError(error);
-    if (this.#status >= 400) return `status ${this.#status}`;
-    if (end === 'timeout') return 'timeout';
-    return this.latencyMs === undefined ? 'aborted before an answer' : 'aborted during the answer';
-  }
-}
-
-/**
- * Classifies an HTTP status that the `isFailure` option has not already classified as a `failure`. 5xx and 429 are an
- * `error`. Any other 4xx says nothing about the server's health, and so counts as `cancelled`.
- */
-function resultOfStatus(status: number): 'error' | 'cancelled' | undefined {
-  if (status >= 500 || status === 429) return 'error';
-  return status >= 400 ? 'cancelled' : undefined;
 }

@@ -4,6 +4,7 @@
  */
 import { InvalidArgumentError } from '@synod/core';
 import { hideCredentials } from '@synod/core/toolkit';
+import type { Caller } from '../blame/blame.js';
 import { copyBinary, isBinary } from '../bodies/binary.js';
 import { globalDispatcher } from '../dispatcher/fetch-observer.js';
 import { isRepeatable, sendAtMostOnce } from './repeating.js';
@@ -24,6 +25,8 @@ export interface OutgoingRequest {
   readonly isRepeatable: boolean;
   /** The key that the caller has given, which overrides `keyOf`. */
   readonly key: string | undefined;
+  /** Set by the proxy, which knows more about its client than `fetch` shows. */
+  readonly client?: Omit<Caller, 'signal'>;
 }
 
 /** Base for relative URLs. It is never contacted. */

@@ -1,7 +1,7 @@
 /** Which requests may be sent again, and how the platform's `fetch` is kept from sending the others again by itself. */
 
 /** PUT and DELETE are missing although they are idempotent: a late first attempt could undo the caller's next write. */
-const safeMethods = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
+export const safeMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
 
 /**
  * Returns whether a request may be repeated after a server may have received it.
@@ -12,6 +12,9 @@ const safeMethods = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
 export function isRepeatable(method: string, header: (name: string) => string | null | undefined): boolean {
   return safeMethods.has(method) || Boolean(header('idempotency-key'));
 }
+
+/** Options of undici that keep an `interceptors.retry()` within the dispatcher from repeating a request unseen. */
+export const withoutRetries = { retryOptions: { maxRetries: 0 } };
 
 /** The globals by which other runtimes than Node are recognized. */
 interface Runtimes {

@@ -1,6 +1,8 @@
 /** The timers of an attempt: until its status line, until its first byte, and between the parts of its body. */
+
 import type { Clock } from '@synod/core';
 import { afterCallTimeout, timerDelayMs } from '@synod/core/toolkit';
+import type { Upload } from '../bodies/stream-body.js';
 
 /** The options of `balancedFetch` with these names, in milliseconds; `undefined` for no limit. */
 export interface TimeLimits {
@@ -27,13 +29,26 @@ const systemClock: Clock = {
   },
 };
 
-/** Starts the timers of `attemptTimeoutMs` and `firstByteTimeoutMs`. Returns `undefined` if neither is set. */
-export function startTimers(limits: TimeLimits, onTimeout: OnTimeout): AttemptTimers | undefined {
+/**
+ * Starts the timers of `attemptTimeoutMs` and `firstByteTimeoutMs`, which start again whenever the upload moves.
+ * Returns `undefined` if neither is set.
+ */
+export function startTimers(
+  limits: TimeLimits,
+  upload: Upload | undefined,
+  onTimeout: OnTimeout,
+): AttemptTimers | undefined {
   if ((limits.attemptTimeoutMs ?? limits.firstByteTimeoutMs) === undefined) return undefined;
-  const start = (timeoutMs: number | undefined, awaited: string) =>
-    timeoutMs === undefined
-      ? () => {}
-      : afterCallTimeout(systemClock, timeoutMs, () => onTimeout(timeoutError(awaited, timeoutMs)));
+  const start = (timeoutMs: number | undefined, awaited: string) => {
+    if (timeoutMs === undefined) return () => {};
+    const check = () => {
+      const leftMs = (upload?.movedAtMs ?? Number.NEGATIVE_INFINITY) + timeoutMs - systemClock.now();
+      if (leftMs > 0) cancel = afterCallTimeout(systemClock, leftMs, check);
+      else onTimeout(timeoutError(awaited, timeoutMs));
+    };
+    let cancel = afterCallTimeout(systemClock, timeoutMs, check);
+    return () => cancel();
+  };
   const statusReceived = start(limits.attemptTimeoutMs, 'response');
   const bodyBegun = start(limits.firstByteTimeoutMs, 'first byte of the body');
   const stop = () => {
@@ -41,6 +56,14 @@ export function startTimers(limits: TimeLimits, onTimeout: OnTimeout): AttemptTi
     bodyBegun();
   };
   return { statusReceived, stop };
+}
+
+/**
+ * Returns how long a server must have kept the proxy's clients waiting, without any response, before their departures
+ * count against it, in milliseconds. A time limit alone does not reveal a server that hangs, if clients leave earlier.
+ */
+export function clientPatienceMs({ attemptTimeoutMs, firstByteTimeoutMs }: TimeLimits): number {
+  return attemptTimeoutMs ?? firstByteTimeoutMs ?? 5000;
 }
 
 /** Limits each wait for more of a body. It does not set a new timer for each part, which would be slow. */

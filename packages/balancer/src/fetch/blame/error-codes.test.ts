@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isServerFault, wasNeverSent } from './error-codes.js';
+import { sourceOf, wasNeverSent } from './error-codes.js';
 
 it.each([
   ['ERR_HTTP2_ERROR', true],
@@ -12,7 +12,7 @@ it.each([
   ['UNSPECIFIED', true],
   ['INVALID_CALL', false],
 ])('%s counts against the server: %s', (code, counts) => {
-  expect(isServerFault({ code })).toBe(counts);
+  expect(sourceOf({ code }) === 'server').toBe(counts);
 });
 
 it.each([
@@ -44,6 +44,6 @@ it.each(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EACCES'])(
   (code) => {
     const errors = [code, 'ECONNREFUSED'].map((each) => ({ code: each, syscall: 'connect' }));
     const error = new TypeError('fetch failed', { cause: new AggregateError(errors) });
-    expect([isServerFault(error), wasNeverSent(error, 'http://service')]).toEqual([true, true]);
+    expect([sourceOf(error), wasNeverSent(error, 'http://service')]).toEqual(['server', true]);
   },
 );

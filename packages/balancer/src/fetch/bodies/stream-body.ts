@@ -3,9 +3,20 @@
  * kept, so that another attempt can send the whole body if the connection fails.
  */
 import type { Readable } from 'node:stream';
-import { InvalidArgumentError } from '@synod/core';
-import type { Upload } from '../attempts/exchange.js';
+import { InvalidArgumentError, SynodError } from '@synod/core';
 import { copyBinary } from './binary.js';
+
+/** The progress of a request body that is a stream. */
+export interface Upload {
+  /** Whether the caller's stream has failed. */
+  readonly hasFailed: boolean;
+  /** Whether the request waits for the next chunk of the caller's stream. */
+  readonly isStalled: boolean;
+  /** When its latest chunk was passed on, on the clock of `performance.now`. */
+  readonly movedAtMs?: number | undefined;
+  /** Whether all of it has been passed on. Only the proxy says that. */
+  readonly isSent?: boolean;
+}
 
 type Read = ReturnType<ReadableStreamDefaultReader<unknown>['read']>;
 
@@ -16,6 +27,7 @@ const keptChunksMax = 8;
 export class StreamBody implements Upload {
   hasFailed = false;
   isStalled = false;
+  movedAtMs: number | undefined;
   readonly #body: ReadableStream;
   #needsNodeStream: boolean;
   /** Not created until the first attempt, so that the caller's stream stays unlocked if no server is available. */
@@ -101,6 +113,7 @@ export class StreamBody implements Upload {
       throw error;
     } finally {
       this.isStalled = false;
+      this.movedAtMs = performance.now();
     }
   }
 
@@ -135,13 +148,35 @@ export function observeUpload(request: { body?: unknown }): Upload | undefined {
   if (isNodeStream(body)) return uploadOf(body);
   if (!(Symbol.asyncIterator in body)) return undefined;
   const upload = { hasFailed: false, isStalled: true };
-  request.body = observeChunks(body as AsyncIterable<unknown>, upload);
+  request.body = readableOnce(observeChunks(body as AsyncIterable<unknown>, upload));
   return upload;
+}
+
+/**
+ * Returns chunks that fail if they are read a second time. A dispatcher that repeats a request would otherwise send only
+ * what the first attempt has left, as if that were the whole body.
+ */
+export function readableOnce<Chunk>(chunks: AsyncIterable<Chunk>): AsyncIterable<Chunk> {
+  let isRead = false;
+  return {
+    async *[Symbol.asyncIterator]() {
+      if (isRead) throw spentBodyError();
+      isRead = true;
+      yield* chunks;
+    },
+  };
+}
+
+/** Returns the error for a request that is dispatched with a stream from which an earlier request has read. */
+export function spentBodyError(cause?: unknown): SynodError {
+  const message =
+    'the request is not sent again, because its body is a stream that has been read: pass a string, bytes or a Blob';
+  return new SynodError({ code: 'NOT_REPEATED', message, effect: 'unknown', cause });
 }
 
 async function* observeChunks(
   chunks: AsyncIterable<unknown>,
-  upload: Record<keyof Upload, boolean>,
+  upload: { hasFailed: boolean; isStalled: boolean },
 ): AsyncGenerator<unknown> {
   try {
     for await (const chunk of chunks) {

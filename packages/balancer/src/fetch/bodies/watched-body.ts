@@ -1,6 +1,7 @@
 /** Reads the body of a `Response` for its caller, to see its first byte, its pauses and its end with any `fetch`. */
 import { deferred, onAbort } from '@synod/core/toolkit';
-import type { Exchange, ExchangeEnd } from '../attempts/exchange.js';
+import type { Exchange } from '../attempts/exchange.js';
+import type { ExchangeEnd } from '../blame/blame.js';
 import { BodyBuffer, type BodySource } from './body-buffer.js';
 import { isNodeStream } from './stream-body.js';
 
@@ -59,7 +60,7 @@ export class WatchedBody implements BodySource {
   }
 
   stalled(error: DOMException): void {
-    this.#watch.exchange?.stalled(error);
+    this.#watch.exchange?.ended('stalled', error);
     this.cancel(error);
   }
 
@@ -71,7 +72,7 @@ export class WatchedBody implements BodySource {
       this.#watch.exchange?.answered();
       this.#begun.resolve();
       if (chunk === undefined) break;
-      if (!this.buffer.push(chunk)) return;
+      if (!this.buffer.push(chunk)) return this.#watch.exchange?.waitsForReader();
     }
     this.#ended('success', undefined);
     this.buffer.end();

@@ -2,7 +2,9 @@
  * Observes a `fetch` call by wrapping undici's dispatcher, which sends all requests for Node's `fetch`: one for the
  * call, and another one for each redirect.
  */
-import type { Exchange, ExchangeEnd } from '../attempts/exchange.js';
+import type { Exchange } from '../attempts/exchange.js';
+import { withoutRetries } from '../attempts/repeating.js';
+import type { ExchangeEnd } from '../blame/blame.js';
 import type { Dispatch } from '../servers/host-name.js';
 import type { Destination } from '../servers/server-set.js';
 import { observeHandler, reportError } from './observed-handler.js';
@@ -26,6 +28,7 @@ export class FetchObserver {
   unobservedRequests = 0;
   readonly #exchange: Tracker;
   readonly #origin: string;
+  readonly #isRepeatable: boolean;
   /** Number of requests so far: the first one and one for each redirect. */
   #requests = 0;
   /** How the latest request ended. */
@@ -40,8 +43,10 @@ export class FetchObserver {
    * @param exchange - Tracks the request. The observer ends it once the server's last response has fully arrived.
    * @param origin - Origin of the server. After a redirect to another origin, responses are not attributed to this
    *   server.
+   * @param isRepeatable - Whether the dispatcher may retry the request by itself.
    */
-  constructor(exchange: Tracker, origin: string) {
+  constructor(exchange: Tracker, origin: string, isRepeatable = true) {
+    this.#isRepeatable = isRepeatable;
     this.#exchange = exchange;
     this.#origin = origin;
   }
@@ -89,7 +94,8 @@ export class FetchObserver {
   #dispatcher(given: unknown): object | undefined {
     const inner = given ?? globalDispatcher();
     if (!isDispatcher(inner)) return undefined;
-    const dispatch: Dispatch = (options, handler) => {
+    const dispatch: Dispatch = (sent, handler) => {
+      const options = this.#isRepeatable ? sent : { ...sent, ...withoutRetries };
       if (!('onRequestStart' in handler)) {
         this.unobservedRequests += 1;
         return (given ? inner : Reflect.get(globalThis, foreignDispatcherKey)).dispatch(options, handler);

@@ -3,9 +3,7 @@
  * reading the response.
  */
 
-import type { ExchangeEnd } from '../attempts/exchange.js';
-import { isTimeout, proxyStatusOf } from '../blame/causes.js';
-import { isServerFault } from '../blame/error-codes.js';
+import { type ExchangeEnd, endOfError } from '../blame/blame.js';
 import { Transfer } from './transfers.js';
 
 /** Receives the events of a request. */
@@ -14,6 +12,8 @@ export interface Observer {
   starting(): void;
   /** Called when a status line has arrived, including informational ones (1xx). */
   statusReceived(status: number, headers: unknown): void;
+  /** Called for the status 101. If it is missing, the upgrade ends the request as a success. */
+  upgraded?(): void;
   /** Called for each part of the response body. */
   dataReceived?(): void;
   /** Returns whether undici's retry handler must pass the error of the request on, instead of sending it again. */
@@ -101,7 +101,8 @@ class ObservedHandler {
   }
 
   onRequestUpgrade(controller: Controller, status: number, headers: unknown, socket: unknown): unknown {
-    this.#observer.ended('success');
+    if (this.#observer.upgraded === undefined) this.#observer.ended('success');
+    else this.#observer.upgraded();
     return this.#pass(this.#handler.onRequestUpgrade, controller, status, headers, socket);
   }
 
@@ -134,11 +135,8 @@ class ObservedHandler {
   onResponseError(controller: Controller | undefined, error: unknown): unknown {
     this.#transfer?.close();
     const isAborted = controller?.aborted === true;
-    if (isTimeout(error)) this.#observer.ended('timeout');
-    else if (proxyStatusOf(error) !== undefined) this.#observer.ended('failure', error);
-    else if (isAborted || this.#hasThrown || Object(error).name === 'AbortError')
-      this.#observer.ended('cancelled');
-    else this.#observer.ended(isServerFault(error) ? 'failure' : 'localFailure', error);
+    const wasIdle = this.#transfer?.wasIdle === true;
+    this.#observer.ended(endOfError(error, isAborted || this.#hasThrown, wasIdle), error);
     const isFinal = this.#observer.isFinal?.() === true && !isAborted;
     return this.#pass(
       this.#handler.onResponseError,

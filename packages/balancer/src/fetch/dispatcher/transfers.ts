@@ -28,6 +28,8 @@ let isSubscribed = false;
 export class Transfer {
   readonly #parser: Parser;
   #socket: Socket | undefined;
+  /** Bytes of earlier responses on the connection. */
+  #bytesBefore = 0;
   #isChunked = false;
   /** Bytes of the body that are still to come; `NaN` without a `Content-Length`. */
   #bytesLeft = Number.NaN;
@@ -47,9 +49,16 @@ export class Transfer {
     isSubscribed = true;
     const channels = globalThis.process?.getBuiltinModule?.('node:diagnostics_channel');
     channels?.subscribe('undici:client:sendHeaders', (message) => {
-      if (starting !== undefined) starting.#socket = Object(message).socket;
+      if (starting === undefined) return;
+      starting.#socket = Object(message).socket;
+      starting.#bytesBefore = starting.#socket?.bytesRead ?? 0;
       starting = undefined;
     });
+  }
+
+  /** Whether the connection has carried an earlier response, and no byte of this one. */
+  get wasIdle(): boolean {
+    return this.#bytesBefore > 0 && this.#socket?.bytesRead === this.#bytesBefore;
   }
 
   /** Call this after the handler has got the headers of the response, whose names are in lower case. */

@@ -1,4 +1,5 @@
 /** The response that the proxy sends to its client: that of a server, or its own for a failure. */
+import type { Socket } from 'node:net';
 import { BodyBuffer } from '../bodies/body-buffer.js';
 
 /** Headers with names in lower case. A header with several lines, such as `Set-Cookie`, has an array. */
@@ -10,28 +11,41 @@ export interface Answer {
   readonly statusText: string;
   readonly headers: HeaderRecord;
   readonly body: BodyBuffer;
+  /** The connection to the server, after the status 101. The body is then empty, and ends with that connection. */
+  readonly socket?: Socket | undefined;
+  /** Set in a response of the proxy itself. */
+  readonly outcome?: (typeof ownStatuses)[keyof typeof ownStatuses][1];
 }
 
-const texts = {
-  400: 'Bad Request',
-  499: 'Client Closed Request',
-  501: 'Not Implemented',
-  502: 'Bad Gateway',
-  503: 'Service Unavailable',
-  504: 'Gateway Timeout',
-};
+/** The statuses of the proxy itself, with their text and the outcome for its report. */
+const ownStatuses = {
+  400: ['Bad Request', 'refused'],
+  408: ['Request Timeout', 'abandoned'],
+  415: ['Unsupported Media Type', 'refused'],
+  499: ['Client Closed Request', 'abandoned'],
+  501: ['Not Implemented', 'refused'],
+  502: ['Bad Gateway', 'failed'],
+  503: ['Service Unavailable', 'noServer'],
+  504: ['Gateway Timeout', 'failed'],
+} as const;
 
 const ignore = () => {};
 
-/** Returns a response of the proxy itself. It names no server and no cause, which are not the client's business. */
-export function ownAnswer(status: keyof typeof texts): Answer {
-  const statusText = texts[status];
-  const bytes = new TextEncoder().encode(`${statusText}\n`);
+/**
+ * Returns a response of the proxy itself. It names no server and no failure of one, which are not the client's business.
+ *
+ * @param reason - What is wrong with the client's request. It must not repeat any of that request.
+ */
+export function ownAnswer(status: keyof typeof ownStatuses, reason?: string): Answer {
+  const [statusText, outcome] = ownStatuses[status];
+  const bytes = new TextEncoder().encode(
+    reason === undefined ? `${statusText}\n` : `${statusText}: ${reason}\n`,
+  );
   const body = new BodyBuffer({ resume: ignore, cancel: ignore, stalled: ignore }, undefined);
   body.push(bytes);
   body.end();
   const headers = { 'content-type': 'text/plain; charset=utf-8', 'content-length': String(bytes.length) };
-  return { status, statusText, headers, body };
+  return { status, statusText, headers, body, outcome };
 }
 
 /** Adds a line of a header. */

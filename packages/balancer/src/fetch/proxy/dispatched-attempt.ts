@@ -2,13 +2,15 @@
  * One attempt of the proxy, sent directly through undici's global dispatcher. `fetch` would decompress the body, add
  * headers of its own, and cost several times as much.
  */
+import type { Socket } from 'node:net';
 import { onAbort } from '@synod/core/toolkit';
 import type { Attempt, AttemptResult, AttemptSettings } from '../attempts/attempt.js';
 import type { Choice } from '../attempts/choice.js';
-import { Exchange, type ExchangeEnd } from '../attempts/exchange.js';
-import { type AttemptTimers, startTimers } from '../attempts/time-limits.js';
+import { Exchange } from '../attempts/exchange.js';
+import { withoutRetries } from '../attempts/repeating.js';
+import { type AttemptTimers, clientPatienceMs, startTimers } from '../attempts/time-limits.js';
+import type { ExchangeEnd } from '../blame/blame.js';
 import { BodyBuffer, type BodySource } from '../bodies/body-buffer.js';
-import { observeUpload } from '../bodies/stream-body.js';
 import { sendableText } from '../bodies/watched-body.js';
 import { type Dispatcher, globalDispatcher, isDispatcher } from '../dispatcher/fetch-observer.js';
 import { type Controller, type Observer, observeHandler } from '../dispatcher/observed-handler.js';
@@ -16,6 +18,7 @@ import { pathAt } from '../servers/server.js';
 import type { Sender } from '../upstream.js';
 import { type Answer, type HeaderRecord, isBodiless } from './answer.js';
 import type { ForwardedRequest } from './forwarded-request.js';
+import type { Trace } from './report.js';
 
 /** Returns undici's global dispatcher; `undefined` if the runtime has none, or the user's own `fetch` has to be used. */
 export function usableDispatcher({ hasCustomFetch }: AttemptSettings): Dispatcher | undefined {
@@ -31,10 +34,11 @@ export function dispatchSender(
   request: ForwardedRequest,
   settings: AttemptSettings,
   dispatcher: Dispatcher,
+  trace: Trace,
 ): Sender<Answer> {
   return {
-    start: (choice) => new DispatchedAttempt(request, choice, settings, dispatcher),
-    body: () => (request.body !== null && Symbol.asyncIterator in request.body ? 'unread' : 'kept'),
+    start: (choice) => trace.attempted(new DispatchedAttempt(request, choice, settings, dispatcher)),
+    body: () => (request.upload === undefined ? 'kept' : 'unread'),
     discard: ({ body }) => body.cancel(),
   };
 }
@@ -42,9 +46,9 @@ export function dispatchSender(
 /** Is both the handler of its request and the observer of that handler. */
 class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
   readonly result: Promise<AttemptResult<Answer>>;
+  readonly exchange: Exchange;
   readonly #method: string;
-  readonly #exchange: Exchange;
-  readonly #body: BodyBuffer;
+  #body: BodyBuffer;
   readonly #awaitsFirstByte: boolean;
   readonly #timers: AttemptTimers | undefined;
   readonly #stopListening: () => void;
@@ -52,11 +56,13 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
   #settle: ((result: AttemptResult<Answer>) => void) | undefined;
   #answer: Answer | undefined;
   #controller: Controller | undefined;
+  /** The connection, once it carries a WebSocket. */
+  #socket: Socket | undefined;
   #hasStarted = false;
   #isOver = false;
 
   constructor(request: ForwardedRequest, choice: Choice, settings: AttemptSettings, dispatcher: Dispatcher) {
-    const { method, path, headers, body, signal } = request;
+    const { method, path, headers, body, upload, signal } = request;
     const { endpoint } = choice.pick;
     const { attemptTimeoutMs, firstByteTimeoutMs, idleTimeoutMs } = settings;
     const options = {
@@ -65,23 +71,27 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
       method,
       headers,
       body,
+      upgrade: request.isHandshake ? 'websocket' : undefined,
       // The user's limits replace those of undici, which are five minutes.
       headersTimeout: (attemptTimeoutMs ?? firstByteTimeoutMs) === undefined ? undefined : 0,
       bodyTimeout: idleTimeoutMs === undefined ? undefined : 0,
     };
+    if (!request.isRepeatable) Object.assign(options, withoutRetries);
     const awaitsFirstByte = firstByteTimeoutMs !== undefined;
     this.result = new Promise((resolve) => {
       this.#settle = resolve;
     });
     this.#method = method;
     this.#awaitsFirstByte = awaitsFirstByte;
-    this.#exchange = new Exchange(request, choice, settings, {
+    this.exchange = new Exchange(request, choice, settings, {
       signal,
-      upload: observeUpload(options),
+      upload,
+      patienceMs: clientPatienceMs(settings),
       awaitsFirstByte,
+      abort: (error) => this.#giveUp('cut', error),
     });
     this.#body = new BodyBuffer(this, idleTimeoutMs);
-    this.#timers = startTimers(settings, (error) => this.#giveUp('failure', error));
+    this.#timers = startTimers(settings, upload, (error) => this.#giveUp('failure', error));
     this.#stopListening = onAbort(signal, () => this.#body.cancel(signal.reason));
     if (signal.aborted) this.cancel(signal.reason);
     else this.#send(options, dispatcher);
@@ -92,8 +102,7 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
   }
 
   stalled(error: DOMException): void {
-    this.#exchange.stalled(error);
-    this.#giveUp('failure', error);
+    this.#giveUp('stalled', error);
   }
 
   resume(): void {
@@ -104,12 +113,16 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
     // The connection became ready too late. The request may have been retried on another server meanwhile.
     if (this.#isOver) throw givenUp();
     this.#hasStarted = true;
-    this.#exchange.starting();
+    this.exchange.starting();
   }
 
   statusReceived(status: number): void {
     this.#hasStarted = true;
-    this.#exchange.statusReceived(status);
+    this.exchange.statusReceived(status);
+  }
+
+  upgraded(): void {
+    this.exchange.upgraded();
   }
 
   onRequestStart(controller: Controller): void {
@@ -122,17 +135,29 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
     this.#answer = { status, statusText: sendableText(statusText), headers, body: this.#body };
     // A dispatcher may wait for the body that the `Content-Length` of a 304 announces.
     if (isBodiless(this.#method, status)) this.ended('success');
-    else if (!this.#awaitsFirstByte || this.#exchange.hasFailingStatus) this.#begin();
+    else if (!this.#awaitsFirstByte || this.exchange.hasFailingStatus) this.#begin();
+  }
+
+  onRequestUpgrade(_: Controller, status: number, headers: HeaderRecord, socket: Socket): void {
+    socket.on('error', (error) => this.#giveUp('failure', error));
+    if (this.#isOver) return void socket.destroy();
+    this.#socket = socket.once('end', () => this.ended('success')).once('close', () => this.cancel());
+    // A quiet WebSocket is normal, so `idleTimeoutMs` does not apply.
+    this.#body = new BodyBuffer(this, undefined);
+    this.#answer = { status, statusText: '', headers, body: this.#body, socket };
+    this.#begin();
   }
 
   onResponseData(controller: Controller, chunk: Uint8Array): void {
     if (chunk.length > 0) this.#begin();
-    if (!this.#body.push(chunk)) controller.pause();
+    if (this.#body.push(chunk)) return;
+    this.exchange.waitsForReader();
+    controller.pause();
   }
 
   ended(end: ExchangeEnd, error?: unknown): void {
     if (end === 'success') this.#begin();
-    this.#exchange.ended(end, error);
+    this.exchange.ended(end, error);
     if (end !== 'success') return;
     this.#finish();
     this.#body.end();
@@ -142,9 +167,7 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
     if (this.#isOver) return;
     this.#finish();
     this.#body.fail(error);
-    const { verdict, isCallersFault } = this.#exchange;
-    const wasNeverSent = !this.#hasStarted && !isCallersFault;
-    this.#settle?.({ type: 'error', error, isServerFault: verdict === 'failure', wasNeverSent });
+    this.#settle?.({ type: 'error', exchange: this.exchange, error, wasNeverSent: !this.#hasStarted });
     this.#settle = undefined;
   }
 
@@ -156,13 +179,13 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
     const send = () => {
       if (this.#isOver) return;
       try {
-        if (!isMock) this.#exchange.route(options, dispatcher);
+        if (!isMock) this.exchange.route(options, dispatcher);
         dispatch(options, observeHandler(this, this));
       } catch (error) {
         this.#giveUp('localFailure', error);
       }
     };
-    const learning = isMock ? undefined : this.#exchange.learnAddresses(dispatcher, dispatch);
+    const learning = isMock ? undefined : this.exchange.learnAddresses(dispatcher, dispatch);
     if (learning === undefined) send();
     else void learning.then(send);
   }
@@ -171,17 +194,18 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
   #begin(): void {
     if (this.#settle === undefined || this.#answer === undefined) return;
     this.#timers?.stop();
-    this.#exchange.answered();
-    const { hasFailingStatus: failed, latencyMs = 0 } = this.#exchange;
-    this.#settle({ type: 'response', response: this.#answer, failed, latencyMs });
+    this.exchange.answered();
+    const { hasFailingStatus: failed, latencyMs = 0 } = this.exchange;
+    this.#settle({ type: 'response', exchange: this.exchange, response: this.#answer, failed, latencyMs });
     this.#settle = undefined;
   }
 
   #giveUp(end: ExchangeEnd, error: unknown): void {
     if (this.#isOver) return;
-    this.#exchange.ended(end, error);
+    this.exchange.ended(end, error);
     this.onResponseError(undefined, error);
-    this.#controller?.abort(givenUp());
+    if (this.#socket === undefined) this.#controller?.abort(givenUp());
+    else this.#socket.destroy();
   }
 
   #finish(): void {

@@ -1,52 +1,52 @@
 /** The attempts of the proxy where undici's dispatcher cannot be used: on Bun and Deno, and with the option `fetch`. */
 import { type AttemptResult, discard, startAttempt } from '../attempts/attempt.js';
 import type { OutgoingRequest } from '../attempts/outgoing-request.js';
+import { clientPatienceMs } from '../attempts/time-limits.js';
 import { StreamBody } from '../bodies/stream-body.js';
 import { sendableText, WatchedBody } from '../bodies/watched-body.js';
 import type { Upstream } from '../upstream.js';
-import { type Answer, addHeader, type HeaderRecord, isBodiless, linesOf } from './answer.js';
+import { type Answer, addHeader, type HeaderRecord, isBodiless, linesOf, ownAnswer } from './answer.js';
 import type { ForwardedRequest } from './forwarded-request.js';
+import type { Trace } from './report.js';
 
 /** The content codings that `fetch` decodes although it has not asked for them. That of Deno then decodes none. */
 const decodedCodings = /^((x-)?gzip|deflate|br)(\s*,\s*((x-)?gzip|deflate|br))*$/i;
+
+/** Returns the answer to a request that `fetch` cannot send. Its error would otherwise count against each server. */
+export function refusalOfFetch(request: ForwardedRequest): Answer | undefined {
+  if (request.isHandshake) return ownAnswer(501, 'this proxy passes no WebSockets');
+  try {
+    const init = initOf(request);
+    new Request('http://server.invalid', { ...init, body: init.body ? '' : null });
+    return undefined;
+  } catch {
+    return ownAnswer(400);
+  }
+}
 
 /** Sends a request with `fetch`, and retries it. */
 export async function sendWithFetch(
   upstream: Upstream,
   request: ForwardedRequest,
+  trace: Trace,
 ): Promise<AttemptResult<Answer>> {
-  const { method, path, body, signal, isRepeatable, key } = request;
-  const isStream = body !== null && Symbol.asyncIterator in body;
-  const init = {
-    method,
-    // Ask for no compression, because `fetch` would undo it.
-    headers: linesOf({ ...request.headers, 'accept-encoding': 'identity' }),
-    body: isStream || body?.length ? body : null,
-    redirect: 'manual',
-    duplex: 'half',
-  } as RequestInit;
-  try {
-    // What `fetch` refuses, such as a GET with a body, would otherwise count against each server.
-    new Request('http://server.invalid', { ...init, body: init.body ? '' : null });
-  } catch (cause) {
-    const error = Object.assign(new TypeError('fetch refuses the request', { cause }), {
-      code: 'INVALID_ARGUMENT',
-    });
-    return { type: 'error', error, isServerFault: false, wasNeverSent: false };
-  }
-  const stream = isStream ? new StreamBody(init.body, false) : undefined;
+  const { method, upload, signal, isRepeatable, key } = request;
+  const init = initOf(request);
+  const stream = upload && new StreamBody(init.body, false);
   const outgoing: OutgoingRequest = {
-    path,
+    // Node.js gives each byte of a target as one character, which `fetch` would encode as two bytes.
+    path: request.path.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`),
     init,
     method,
     signal,
-    isReplayable: !isStream,
+    isReplayable: stream === undefined,
     isRepeatable,
     key,
+    client: { upload, patienceMs: clientPatienceMs(upstream.settings) },
   };
   const result = await upstream
     .send(request, {
-      start: (choice) => startAttempt(outgoing, choice, upstream.settings, stream, true),
+      start: (choice) => trace.attempted(startAttempt(outgoing, choice, upstream.settings, stream, true)),
       body: () => (stream === undefined ? 'kept' : stream.isIntact ? 'unread' : 'spent'),
       discard,
     })
@@ -54,12 +54,29 @@ export async function sendWithFetch(
   return result.type === 'error' ? result : { ...result, response: answerOf(result.response, request) };
 }
 
+function initOf({ method, headers, body }: ForwardedRequest): RequestInit {
+  return {
+    method,
+    // Ask for no compression, because `fetch` would undo it.
+    headers: linesOf({ ...headers, 'accept-encoding': 'identity' }),
+    body: body instanceof Uint8Array && body.length === 0 ? null : body,
+    redirect: 'manual',
+    duplex: 'half',
+  } as RequestInit;
+}
+
 function answerOf(response: Response, { method, signal }: ForwardedRequest): Answer {
   const { status, statusText } = response;
   const headers: HeaderRecord = {};
   for (const [name, value] of response.headers) addHeader(headers, name, value);
-  const isDecoded = !('Deno' in globalThis) && decodedCodings.test(String(headers['content-encoding']));
-  if (isDecoded && !isBodiless(method, status)) {
+  const coding =
+    'Deno' in globalThis || isBodiless(method, status) ? '' : String(headers['content-encoding']);
+  // Some implementations of `fetch` decode zstd and others do not, and nothing shows which has happened.
+  if (/\bzstd\b/i.test(coding)) {
+    discard(response);
+    return ownAnswer(502);
+  }
+  if (decodedCodings.test(coding)) {
     delete headers['content-encoding'];
     delete headers['content-length'];
     // A strong ETag stands for the encoded bytes.

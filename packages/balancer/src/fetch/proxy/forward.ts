@@ -1,26 +1,22 @@
 /** The part that both forms of the proxy share: from the request of a client to the answer for it. */
 import { InvalidArgumentError, isSynodError } from '@synod/core';
 import { describeValue } from '@synod/core/toolkit';
-import { isRepeatable } from '../attempts/repeating.js';
+import { safeMethods } from '../attempts/repeating.js';
 import type { BalancedFetch } from '../balanced-fetch.js';
-import { hasTimedOut, isCallersMistake, isTimeout } from '../blame/causes.js';
+import { hasTimedOut, isTimeout } from '../blame/error-codes.js';
+import { copyBinary, isBinary } from '../bodies/binary.js';
+import type { ServerEndpoint } from '../servers/server.js';
 import { checkCallOptions } from '../settings.js';
 import { type Upstream, upstreamKey } from '../upstream.js';
 import { type Answer, ownAnswer } from './answer.js';
+import { ClientBody } from './client-body.js';
 import { dispatchSender, usableDispatcher } from './dispatched-attempt.js';
-import { sendWithFetch } from './fetched-attempt.js';
-import {
-  type ClientRequest,
-  type ForwardedRequest,
-  forwardedBody,
-  forwardedHeaders,
-  forwardedPath,
-  type ProxyOptions,
-} from './forwarded-request.js';
+import { refusalOfFetch, sendWithFetch } from './fetched-attempt.js';
+import { forwardedHeaders } from './forwarded-headers.js';
+import type { ClientRequest, ForwardedBody, ForwardedRequest, ProxyOptions } from './forwarded-request.js';
 import { hasUnknownCoding, withoutHopByHop } from './hop-by-hop.js';
-
-/** A client that stops reading must not hold its server's place, and so a drain, for ever. nginx waits as long. */
-const unreadMsMax = 60_000;
+import { forwardedPath, locationAtFront } from './paths.js';
+import type { Trace } from './report.js';
 
 /**
  * Sends a client's request to a server, with retries. A failure of the client or of the servers gives an answer too.
@@ -32,52 +28,61 @@ export async function forward(
   balanced: BalancedFetch,
   client: ClientRequest,
   options: ProxyOptions,
+  trace: Trace,
 ): Promise<Answer> {
   const upstream = upstreamOf(balanced);
-  const key = Array.isArray(options.key)
-    ? options.key.join(', ')
-    : (options.key as string | null | undefined);
+  const key =
+    (Array.isArray(options.key) ? options.key.join(', ') : (options.key as string | null)) ?? undefined;
   checkCallOptions(upstream.settings, key, options.isIdempotent);
-  const { method, signal } = client;
-  const path = forwardedPath(options.path ?? client.target);
-  if (path === undefined) return ownAnswer(400);
-  if (hasUnknownCoding(client.headers)) return ownAnswer(501);
+  const { method, signal, isHandshake } = client;
+  const path = forwardedPath(client.target, options.path);
+  if (path === undefined) return ownAnswer(400, 'send a path without a host, dot segments, backslashes or #');
   const headers = forwardedHeaders(client, options);
-  const reading = forwardedBody(client, options);
-  const body = reading !== null && 'then' in reading ? await reading.catch(() => undefined) : reading;
-  if (body === undefined) return signal.aborted ? answerToAbort(signal) : ownAnswer(400);
-  if (body !== null && Symbol.asyncIterator in body)
-    headers['content-length'] = client.headers['content-length'];
-  const preparing = upstream.prepare(signal);
-  if (
-    preparing !== undefined &&
-    (await preparing.then(
-      () => false,
-      () => true,
-    ))
-  )
-    return ownAnswer(503);
-  const repeatable = options.isIdempotent ?? isRepeatable(method, (name) => headers[name]?.toString());
+  if (headers === undefined)
+    return ownAnswer(400, 'two headers differ only in the punctuation of their names');
+  if (hasUnknownCoding(client.headers)) return ownAnswer(501, 'send no other Transfer-Encoding than chunked');
+  if (hasUnclearEncoding(client, options)) return ownAnswer(415, 'send the body without a Content-Encoding');
+  const source = sourceOfBody(client, options);
+  if (source === 'lost') return ownAnswer(400, `send a ${method} without a body`);
+  let body: ForwardedBody | undefined;
+  if (source instanceof ClientBody) {
+    trace.body = source;
+    body = await source.read(client.headers['content-length']).catch(() => undefined);
+    if (body === undefined) return answerToClientsFault(signal, source);
+  } else body = source;
+  const upload = body !== null && Symbol.asyncIterator in body ? trace.body : undefined;
+  if (upload !== undefined) headers['content-length'] = client.headers['content-length'];
+  const isRepeatable = options.isIdempotent ?? safeMethods.has(method);
   const request: ForwardedRequest = {
     method,
     path,
     headers,
     body,
+    upload,
     signal,
-    isRepeatable: repeatable,
-    key: key ?? undefined,
+    isRepeatable,
+    isHandshake,
+    key,
   };
+  const dispatcher = usableDispatcher(upstream.settings);
+  const refusal = dispatcher === undefined ? refusalOfFetch(request) : undefined;
+  if (refusal !== undefined) return refusal;
+  const preparing = upstream.prepare(signal);
+  if (preparing !== undefined && (await hasRejected(preparing))) return ownAnswer(503);
   try {
     signal.throwIfAborted();
-    const dispatcher = usableDispatcher(upstream.settings);
     const result = await (dispatcher === undefined
-      ? sendWithFetch(upstream, request)
-      : upstream.send(request, dispatchSender(request, upstream.settings, dispatcher)));
-    if (result.type === 'response') return passedOn(result.response);
-    if (signal.aborted) return answerToAbort(signal);
-    return ownAnswer(hasTimedOut(result.error) ? 504 : isCallersMistake(result.error) ? 400 : 502);
+      ? sendWithFetch(upstream, request, trace)
+      : upstream.send(request, dispatchSender(request, upstream.settings, dispatcher, trace)));
+    const { exchange } = result;
+    trace.used = exchange;
+    // Only if the path is the client's own is it known where the server's other paths are at the front.
+    if (result.type === 'response')
+      return passedOn(result.response, path === client.originalTarget ? exchange.endpoint : undefined);
+    if (signal.aborted || exchange.blame?.party === 'request') return answerToClientsFault(signal, upload);
+    return ownAnswer(hasTimedOut(result.error) ? 504 : 502);
   } catch (error) {
-    if (signal.aborted) return answerToAbort(signal);
+    if (signal.aborted) return answerToClientsFault(signal, upload);
     if (isSynodError(error) && error.code === 'NO_SERVER') return ownAnswer(503);
     throw error;
   }
@@ -91,19 +96,55 @@ function upstreamOf(balanced: BalancedFetch): Upstream {
   );
 }
 
-function passedOn({ status, statusText, headers, body }: Answer): Answer {
-  if (hasUnknownCoding(headers)) {
+/** Returns whether the option `body` has bytes that a body parser may or may not have decompressed. */
+function hasUnclearEncoding(client: ClientRequest, { body, headers }: ProxyOptions): boolean {
+  if (body === undefined || !isBinary(body)) return false;
+  if (/^(identity)?$/i.test(String(client.headers['content-encoding'] ?? ''))) return false;
+  return !Object.keys(headers ?? {}).some((name) => name.toLowerCase() === 'content-encoding');
+}
+
+/** @throws InvalidArgumentError when the client's body has been read, and the options have none. */
+function sourceOfBody(
+  client: ClientRequest,
+  { body }: ProxyOptions,
+): Uint8Array | ClientBody | 'lost' | null {
+  if (body !== undefined) return typeof body === 'string' ? new TextEncoder().encode(body) : copyBinary(body);
+  const reader = client.openBody();
+  if (reader === 'used')
+    throw new InvalidArgumentError(
+      'the body of the request has already been read: pass it as the option body, or call the proxy before any body parser',
+    );
+  if (reader === 'none') return null;
+  return reader === 'lost' ? reader : new ClientBody(reader);
+}
+
+function hasRejected(promise: Promise<unknown>): Promise<boolean> {
+  return promise.then(
+    () => false,
+    () => true,
+  );
+}
+
+/** @param server - Set if a `Location` that names this server is to be rewritten. */
+function passedOn(answer: Answer, server: ServerEndpoint | undefined): Answer {
+  if (answer.outcome !== undefined) return answer;
+  const { status, statusText, headers, body, socket } = answer;
+  // Another protocol than WebSocket could carry requests past the middleware.
+  if (hasUnknownCoding(headers) || (socket !== undefined && !/^websocket$/i.test(String(headers.upgrade)))) {
     body.cancel();
     return ownAnswer(502);
   }
-  body.limitUnread(unreadMsMax);
   const kept = withoutHopByHop(headers);
+  if (socket !== undefined) Object.assign(kept, { connection: 'Upgrade', upgrade: 'websocket' });
+  if (server !== undefined && typeof kept.location === 'string')
+    kept.location = locationAtFront(kept.location, server);
   const disposition = kept['content-disposition'];
   // After a `Content-Length`, Node's server refuses or changes the bytes above 127 in this header.
   const ordered = disposition === undefined ? kept : { 'content-disposition': disposition, ...kept };
-  return { status, statusText, headers: ordered, body };
+  return { status, statusText, headers: ordered, body, socket };
 }
 
-function answerToAbort({ reason }: AbortSignal): Answer {
-  return ownAnswer(isTimeout(reason) ? 504 : 499);
+function answerToClientsFault(signal: AbortSignal, body: ClientBody | undefined): Answer {
+  if (signal.aborted) return ownAnswer(isTimeout(signal.reason) ? 504 : 499);
+  return ownAnswer(body?.hasTimedOut ? 408 : 400);
 }

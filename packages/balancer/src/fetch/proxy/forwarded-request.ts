@@ -1,9 +1,9 @@
-/** Turns the request of a client into the request for a server. Only the balancer chooses where it goes. */
+/** The request of a client, the options for it, and the request for a server. Only the balancer chooses where that goes. */
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, parseChoice, parseKnown, parseObject, parseString } from '@synod/core/toolkit';
-import { readPath } from '../attempts/outgoing-request.js';
-import { copyBinary, isBinary } from '../bodies/binary.js';
-import { hopByHopNames } from './hop-by-hop.js';
+import { isBinary } from '../bodies/binary.js';
+import type { ClientBody, ReadChunk } from './client-body.js';
+import { hopByHop } from './hop-by-hop.js';
 
 /** Settings for one request of the proxy. */
 export interface ProxyOptions {
@@ -11,16 +11,23 @@ export interface ProxyOptions {
   readonly key?: string | readonly string[] | null | undefined;
   /**
    * Whether the request may be repeated after a server may have received it. Default: `true` for GET, HEAD, OPTIONS and
-   * TRACE, and with an `Idempotency-Key`.
+   * TRACE. A client's `Idempotency-Key` does not count, because it does not show that the servers support it.
    */
   readonly isIdempotent?: boolean | undefined;
-  /** Path and query to request, below the server's own path. Default: those of the client's request. */
+  /**
+   * Path and query to request, below the server's own path. A whole URL, a dot segment, a backslash or a fragment gets
+   * status 400. Default: those of the client's request.
+   */
   readonly path?: string | undefined;
-  /** Headers that replace those of the client. `null` or `undefined` removes a header. Default: none. */
+  /**
+   * Headers that replace those of the client, also if it spells `x-user` as `x_user`. `null` or `undefined` removes a
+   * header. Default: none.
+   */
   readonly headers?: Readonly<Record<string, string | null | undefined>> | undefined;
   /**
    * Replaces the body, for example if you have read it to find the key. A string is sent without the client's
-   * `Content-Encoding`. Default: the client's body.
+   * `Content-Encoding`. For bytes, set or remove that header in `headers`, or a client that sends it gets status 415.
+   * Default: the client's body.
    */
   readonly body?: string | ArrayBuffer | ArrayBufferView | undefined;
   /**
@@ -41,6 +48,8 @@ export interface ClientRequest {
   readonly method: string;
   /** A path or a whole URL. */
   readonly target: string;
+  /** The target that the client has sent, before a router removed the path of its mount. */
+  readonly originalTarget: string;
   readonly headers: Readonly<RequestHeaders>;
   readonly host: string | undefined;
   readonly protocol: string;
@@ -48,10 +57,13 @@ export interface ClientRequest {
   readonly address: string | undefined;
   /** Aborted when the client has left. */
   readonly signal: AbortSignal;
-  /** Whether somebody else has read from the body. */
-  isBodyUsed(): boolean;
-  /** Returns `null` if there is no body. */
-  readBody(): Promise<ForwardedBody> | null;
+  /** Whether it asks for a WebSocket, and its connection can be handed over. */
+  readonly isHandshake: boolean;
+  /**
+   * Returns the reader of the body, or says why there is none: the request has no body, somebody else has read from it,
+   * or the API cannot hold it.
+   */
+  openBody(): ReadChunk | 'none' | 'used' | 'lost';
 }
 
 /** The request for a server. */
@@ -60,26 +72,15 @@ export interface ForwardedRequest {
   readonly path: string;
   readonly headers: RequestHeaders;
   readonly body: ForwardedBody;
+  /** Set if the body is a stream. */
+  readonly upload: ClientBody | undefined;
+  readonly isHandshake: boolean;
   readonly signal: AbortSignal;
   readonly isRepeatable: boolean;
   readonly key: string | undefined;
 }
 
 const optionNames = ['key', 'isIdempotent', 'path', 'headers', 'body', 'trustsForwarded'];
-
-/**
- * The proxy sets or answers these itself. Programs that follow CGI would send their own requests to the host in `Proxy`.
- * Names with a colon are the pseudo-headers of HTTP/2.
- */
-const ownHeaders = /^(host$|expect$|content-length$|proxy$|__proto__$|:)/;
-/** Some servers do not distinguish an underscore from a hyphen. */
-const ownAndForwardingHeaders = new RegExp(
-  `${ownHeaders.source}|^(forwarded$|x[-_]forwarded[-_]|x[-_]real[-_]ip$)`,
-);
-/** Matches a path that is not passed on as it is: a URL, or one with a dot segment or an unusual character. */
-const irregularPath = /^[^/]|^[^?]*(\\|\/(\.|%2e){1,2}([/?]|$))|[^!"$-~]/i;
-/** Matches a `..` that is a segment only for some servers: nginx decodes `%2F` first, and Tomcat drops what follows `;`. */
-const hiddenParent = /^[^?]*(\/|%2f|%5c)(\.|%2e){2}([/?;]|%2f|%5c|%3b|$)/i;
 
 /** @throws InvalidArgumentError that names the first option that is not valid. */
 export function checkProxyOptions(options: ProxyOptions): void {
@@ -96,51 +97,7 @@ export function checkProxyOptions(options: ProxyOptions): void {
   for (const [name, value] of Object.entries(parseObject(headers, 'headers'))) {
     if (value === undefined || value === null) continue;
     parseString(value, `the header ${name}`);
-    if (hopByHopNames({}).has(name.toLowerCase()) || /^(expect|content-length)$/i.test(name))
+    if (hopByHop.has(name.toLowerCase()) || /^(expect|content-length)$/i.test(name))
       throw new InvalidArgumentError(`headers has ${name}, which the proxy controls: leave it out`);
   }
-}
-
-/** Returns path and query, without any host and without dot segments; `undefined` if the target is not valid or not safe. */
-export function forwardedPath(target: string): string | undefined {
-  if (target === '*') return undefined;
-  try {
-    const path = irregularPath.test(target) ? readPath(target, undefined).path : target;
-    return hiddenParent.test(path) ? undefined : path;
-  } catch {
-    return undefined;
-  }
-}
-
-/** Returns the headers for a server, without `Host` and `Content-Length`, unless the options set a host. */
-export function forwardedHeaders(client: ClientRequest, options: ProxyOptions): RequestHeaders {
-  const hopByHop = hopByHopNames(client.headers);
-  const dropped = options.trustsForwarded ? ownHeaders : ownAndForwardingHeaders;
-  const headers: RequestHeaders = {};
-  for (const name in client.headers)
-    if (!hopByHop.has(name) && !dropped.test(name)) headers[name] = client.headers[name];
-  const { address, host, protocol } = client;
-  const earlier = headers['x-forwarded-for'];
-  if (address !== undefined) headers['x-forwarded-for'] = earlier ? `${earlier}, ${address}` : address;
-  headers['x-forwarded-host'] ??= host;
-  headers['x-forwarded-proto'] ??= protocol;
-  if (typeof options.body === 'string') headers['content-encoding'] = undefined;
-  for (const name in options.headers) headers[name.toLowerCase()] = options.headers[name] ?? undefined;
-  return headers;
-}
-
-/**
- * Returns the body for a server. The promise rejects if the client's body breaks.
- *
- * @throws InvalidArgumentError when the client's body has been read, and the options have none.
- */
-export function forwardedBody(
-  client: ClientRequest,
-  { body }: ProxyOptions,
-): Uint8Array | Promise<ForwardedBody> | null {
-  if (body !== undefined) return typeof body === 'string' ? new TextEncoder().encode(body) : copyBinary(body);
-  if (!client.isBodyUsed()) return client.readBody();
-  throw new InvalidArgumentError(
-    'the body of the request has already been read: pass it as the option body, or call the proxy before any body parser',
-  );
 }

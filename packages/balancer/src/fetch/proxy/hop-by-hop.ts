@@ -1,7 +1,8 @@
 /** The headers that concern only one connection, which a proxy must not pass on (RFC 9110 §7.6.1, §11.7). */
 import { parseObject } from '@synod/core/toolkit';
 
-const hopByHop = new Set([
+/** The names that are hop-by-hop in every message. */
+export const hopByHop: ReadonlySet<string> = new Set([
   'connection',
   'keep-alive',
   'proxy-authenticate',
@@ -28,7 +29,7 @@ export function withoutHopByHop<Value>(headers: Readonly<Record<string, Value>>)
 }
 
 /** Returns the names of the headers that are hop-by-hop in a message with these headers. */
-export function hopByHopNames({
+function hopByHopNames({
   connection = 'keep-alive',
 }: Readonly<Record<string, unknown>>): ReadonlySet<string> {
   if (connection === 'keep-alive') return hopByHop;

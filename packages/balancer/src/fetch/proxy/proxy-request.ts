@@ -3,14 +3,16 @@ import { InvalidArgumentError } from '@synod/core';
 import { describeValue } from '@synod/core/toolkit';
 import type { BalancedFetch } from '../balanced-fetch.js';
 import { type Answer, isBodiless, linesOf, ownAnswer } from './answer.js';
-import { keptBytesMax, readClientBody } from './client-body.js';
+import { clientSilenceMsMax } from './client-body.js';
 import { forward } from './forward.js';
-import {
-  type ClientRequest,
-  checkProxyOptions,
-  type ForwardedBody,
-  type ProxyOptions,
-} from './forwarded-request.js';
+import { type ClientRequest, checkProxyOptions, type ProxyOptions } from './forwarded-request.js';
+import { Trace } from './report.js';
+
+/**
+ * A body of up to this length is read in one piece, because servers that create their `Request` lazily are much slower
+ * once its `body` is touched. The limit on a client's silence then applies to the whole body.
+ */
+const wholeBytesMax = 8 * 1024;
 
 /**
  * Forwards a request to one of the servers, and returns the response as soon as it begins. If its body breaks later, the
@@ -18,7 +20,8 @@ import {
  *
  * @param upstream - A result of `balancedFetch`, with the servers and the settings.
  * @returns The server's response. Without one, the status is 503 if no server could take the request, 504 after a
- * timeout, 502 after another failure, 400 or 501 if the request cannot be forwarded, and 499 if the client has left.
+ * timeout, 502 after another failure, 400, 415 or 501 if the request cannot be forwarded, 408 if its body pauses for a
+ * minute, and 499 if the client has left.
  * @throws InvalidArgumentError when an argument is not valid, or the body has been read and the options have none.
  * @example
  * ```ts
@@ -35,7 +38,7 @@ export async function proxy(
 ): Promise<Response> {
   checkProxyOptions(options);
   const client = clientOf(request);
-  const answer = await forward(upstream, client, options);
+  const answer = await forward(upstream, client, options, new Trace());
   // A `Response` cannot have such a status.
   if (answer.status <= 599) return responseOf(answer, client.method);
   answer.body.cancel();
@@ -50,25 +53,38 @@ function clientOf(request: Request): ClientRequest {
     );
   const { method, signal } = request;
   const headers = Object.fromEntries(request.headers);
-  // Servers that create their `Request` lazily are much slower once its `body` is touched.
-  const mayHaveBody = method !== 'GET' && method !== 'HEAD';
   return {
     method,
     target,
+    originalTarget: target,
     headers,
     host,
     protocol,
     address: undefined,
     signal,
-    isBodyUsed: () => mayHaveBody && request.bodyUsed,
-    readBody: () => (mayHaveBody ? readBody(request, headers['content-length']) : null),
+    isHandshake: false,
+    openBody: () => openBody(request, headers),
   };
 }
 
-async function readBody(request: Request, length: string | undefined): Promise<ForwardedBody> {
-  if (Number(length) <= keptBytesMax) return new Uint8Array(await request.arrayBuffer());
+function openBody(
+  request: Request,
+  headers: ClientRequest['headers'],
+): ReturnType<ClientRequest['openBody']> {
+  if (request.method === 'GET' || request.method === 'HEAD')
+    return Number(headers['content-length']) > 0 || 'transfer-encoding' in headers ? 'lost' : 'none';
+  if (request.bodyUsed) return 'used';
+  if (Number(headers['content-length']) <= wholeBytesMax) {
+    let isRead = false;
+    return async () => {
+      if (isRead) return {};
+      isRead = true;
+      return { value: new Uint8Array(await request.arrayBuffer()) };
+    };
+  }
+  if (request.body?.locked) return 'used';
   const reader = request.body?.getReader();
-  return reader === undefined ? null : await readClientBody(() => reader.read(), length);
+  return reader === undefined ? 'none' : () => reader.read();
 }
 
 function responseOf({ status, statusText, headers, body }: Answer, method: string): Response {
@@ -77,9 +93,12 @@ function responseOf({ status, statusText, headers, body }: Answer, method: strin
     headers['content-length'] = '0';
     body.cancel();
   }
+  body.limitUnread(clientSilenceMsMax);
+  const content = status === 205 || isBodiless(method, status) ? null : (body.whole() ?? body.toStream());
+  // Hono would tell Node the length in advance, which then refuses the bytes above 127 in `Content-Disposition`.
+  if (content instanceof Uint8Array) headers['content-length'] ??= String(content.length);
   const lines = Object.values(headers).some(Array.isArray)
     ? linesOf(headers)
     : (headers as Record<string, string>);
-  const content = status === 205 || isBodiless(method, status) ? null : (body.whole() ?? body.toStream());
   return new Response(content, { status, statusText, headers: lines });
 }

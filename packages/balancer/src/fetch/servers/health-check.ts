@@ -4,7 +4,7 @@ import { describeValue, parseKnown } from '@synod/core/toolkit';
 import { activeChecksNames, settleActiveChecks } from '../../health/active-checks.js';
 import { discard } from '../attempts/attempt.js';
 import { initForAttempt, type OutgoingRequest, readPath } from '../attempts/outgoing-request.js';
-import { describeError, hasTimedOut } from '../blame/causes.js';
+import { describeError, hasTimedOut } from '../blame/error-codes.js';
 import { FetchObserver } from '../dispatcher/fetch-observer.js';
 import type { HealthCheckOptions } from '../settings.js';
 import { pathAt, type ServerEndpoint } from './server.js';

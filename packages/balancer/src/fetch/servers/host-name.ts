@@ -9,7 +9,7 @@
  * A request with a key must reach the right address at once, so it waits for a probe that writes nothing.
  */
 import { deferred } from '@synod/core/toolkit';
-import { isServerFault } from '../blame/error-codes.js';
+import { sourceOf } from '../blame/error-codes.js';
 
 /** Sends a request through an undici dispatcher. */
 export type Dispatch = (options: object, handler: object) => unknown;
@@ -92,7 +92,7 @@ export class HostName {
       const stop = () => abort(new DOMException('the probe has its result', 'AbortError'));
       void this.probe(dispatcher, nowMs, stop).finally(() => resolve(true));
     };
-    const fail = (error: unknown) => void (hasStarted || resolve(!isServerFault(error)));
+    const fail = (error: unknown) => void (hasStarted || resolve(sourceOf(error) !== 'server'));
     const learning = promise.then((isKnown) => {
       if (isKnown) this.#learning.set(dispatcher, undefined);
       else this.#learning.delete(dispatcher);
