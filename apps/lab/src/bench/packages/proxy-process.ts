@@ -3,12 +3,12 @@
  * working directory, and answers each line of its input with its processor time.
  */
 import { once } from 'node:events';
-import { Agent, createServer, type RequestListener } from 'node:http';
+import { Agent, createServer, type RequestListener, type Server } from 'node:http';
 import { createRequire } from 'node:module';
 import * as path from 'node:path';
 import { createInterface } from 'node:readline';
 import { balancedFetch } from '@synod/balancer/fetch';
-import { proxy, proxyNode } from '@synod/balancer/proxy';
+import { allowWebSockets, proxy, proxyNode } from '@synod/balancer/proxy';
 
 const [name, port, serverPort] = process.argv.slice(2);
 const target = `http://127.0.0.1:${serverPort}`;
@@ -21,9 +21,9 @@ const proxies = {
     const upstream = balancedFetch([target]);
     return serveHono(({ raw }) => proxy(upstream, raw));
   },
-  proxyNode() {
+  async proxyNode() {
     const upstream = balancedFetch([target]);
-    return serve((request, response) => void proxyNode(upstream, request, response));
+    allowWebSockets(await serve((request, response) => void proxyNode(upstream, request, response)));
   },
   'hono/proxy'() {
     const peer = loadPeer('hono/proxy');
@@ -35,20 +35,33 @@ const proxies = {
     app.get('/*', ({ url }: { url: string }, reply: { from(url: string): unknown }) => void reply.from(url));
     return app.listen(address);
   },
-  'http-proxy-3'() {
+  '@fastify/http-proxy'() {
+    const app = loadPeer('fastify')({ keepAliveTimeout });
+    app.register(loadPeer('@fastify/http-proxy'), { upstream: target, websocket: true });
+    return app.listen(address);
+  },
+  async 'http-proxy-3'() {
     const peer = loadPeer('http-proxy-3').createProxyServer({
       target,
       agent: new Agent({ keepAlive: true }),
     });
-    return serve((request, response) => peer.web(request, response));
+    const server = await serve((request, response) => peer.web(request, response));
+    server.on('upgrade', (request, socket, head) => peer.ws(request, socket, head));
+  },
+  async httpxy() {
+    const peer = loadPeer('httpxy').createProxyServer({ target });
+    const server = await serve((request, response) => peer.web(request, response));
+    server.on('upgrade', (request, socket, head) => peer.ws(request, socket, {}, head));
   },
 };
 
 /** The proxies that can be measured. */
 export type ProxyName = keyof typeof proxies;
 
-function serve(listener: RequestListener): Promise<unknown> {
-  return once(createServer({ keepAliveTimeout }, listener).listen(address), 'listening');
+async function serve(listener: RequestListener): Promise<Server> {
+  const server = createServer({ keepAliveTimeout }, listener).listen(address);
+  await once(server, 'listening');
+  return server;
 }
 
 function serveHono(handle: (request: { raw: Request; path: string }) => Promise<Response>): Promise<unknown> {

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { Agent, createServer, get } from 'node:http';
 import { fileURLToPath } from 'node:url';
 import { reservePorts, Subprocess } from '@synod/testing/internal/processes';
+import { WebSocket, WebSocketServer } from 'ws';
 import { concurrently, type Row, times } from '../../measuring.js';
 import { type BenchOptions, takeTurns } from '../harness.js';
 import { installPeers } from './comparison.js';
@@ -10,11 +11,13 @@ import type { ProxyName } from './proxy-process.js';
 
 /** The other proxies, and the servers that they need. */
 export const proxyPeers = [
-  'hono@4.13.28',
-  '@hono/node-server@2.1.13',
+  'hono@5.0.9',
+  '@hono/node-server@2.2.0',
   'fastify@5.12.10',
   '@fastify/reply-from@12.9.2',
-  'http-proxy-3@1.23.3',
+  '@fastify/http-proxy@11.7.2',
+  'http-proxy-3@2.0.2',
+  'httpxy@0.5.6',
 ];
 
 interface Job {
@@ -26,6 +29,8 @@ interface Job {
   /** Requests in a round, and the number of units, such as megabytes, in each of them. */
   readonly requests: number;
   readonly units: number;
+  /** Whether a request is a message and its echo, on one of `inFlight` WebSockets. */
+  readonly usesWebSockets?: true;
 }
 
 const small = { bytes: 100, inFlight: 16, requests: 1000, units: 1 };
@@ -39,6 +44,13 @@ const jobs: readonly Job[] = [
     inFlight: 1,
     requests: 3,
     units: 32,
+  },
+  {
+    title: "a WebSocket's message and its echo",
+    names: ['httpxy', 'http-proxy-3', '@fastify/http-proxy', 'proxyNode'],
+    ...small,
+    requests: 4000,
+    usesWebSockets: true,
   },
 ];
 const warmUpRounds = 8;
@@ -57,6 +69,9 @@ async function measure(job: Job, cwd: string): Promise<Row[]> {
   const server = createServer({ keepAliveTimeout: 600_000 }, (_, response) =>
     response.setHeader('content-type', 'text/plain').end(body),
   );
+  new WebSocketServer({ server }).on('connection', (socket) =>
+    socket.on('message', (data) => socket.send(data)),
+  );
   const serverPort = await reservePorts();
   await once(server.listen(serverPort, '127.0.0.1'), 'listening');
   const agent = new Agent({ keepAlive: true });
@@ -67,11 +82,14 @@ async function measure(job: Job, cwd: string): Promise<Row[]> {
     const command = [process.execPath, '--no-memory-reducer', program, name, `${port}`, `${serverPort}`];
     const child = new Subprocess(command, { cwd, keepsInputOpen: true });
     await child.printed('ready');
-    return { name, port, child };
+    const send = job.usesWebSockets
+      ? await openWebSockets(port, job.inFlight, body)
+      : () => download(port, agent, job.bytes);
+    return { name, child, send };
   };
-  const round = async ({ port, child }: Awaited<ReturnType<typeof start>>) => {
+  const round = async ({ child, send }: Awaited<ReturnType<typeof start>>) => {
     const before = await microsecondsOf(child);
-    await concurrently(job.requests, job.inFlight, () => download(port, agent, job.bytes));
+    await concurrently(job.requests, job.inFlight, send);
     return ((await microsecondsOf(child)) - before) / job.requests / job.units;
   };
   const proxies = await Promise.all(job.names.map(start));
@@ -93,6 +111,22 @@ async function microsecondsOf(child: Subprocess): Promise<number> {
   child.child.stdin.write(`${question}\n`);
   const [, microseconds] = await child.printed(new RegExp(`${question} (\\d+)\n`));
   return Number(microseconds);
+}
+
+/** Returns a function that sends a message on an idle WebSocket, and waits for its echo. */
+async function openWebSockets(port: number, count: number, message: Buffer): Promise<() => Promise<void>> {
+  // The sockets break when their proxy is stopped.
+  const idle = Array.from({ length: count }, () =>
+    new WebSocket(`ws://127.0.0.1:${port}/`).on('error', () => {}),
+  );
+  await Promise.all(idle.map((socket) => once(socket, 'open')));
+  return async () => {
+    const socket = idle.pop();
+    if (socket === undefined) throw new Error('more messages are in flight than there are WebSockets');
+    socket.send(message);
+    await once(socket, 'message');
+    idle.push(socket);
+  };
 }
 
 function download(port: number, agent: Agent, expectedBytes: number): Promise<void> {
