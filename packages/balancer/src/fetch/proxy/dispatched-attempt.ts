@@ -20,6 +20,8 @@ import { type Answer, type HeaderRecord, isBodiless } from './answer.js';
 import type { ForwardedRequest } from './forwarded-request.js';
 import type { Trace } from './report.js';
 
+const withoutHttp2 = { allowH2: false };
+
 /** Returns undici's global dispatcher; `undefined` if the runtime has none, or the user's own `fetch` has to be used. */
 export function usableDispatcher({ hasCustomFetch }: AttemptSettings): Dispatcher | undefined {
   if (hasCustomFetch) return undefined;
@@ -175,7 +177,7 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
     // See `FetchObserver` for why HTTP/1.1 is used, and why a mock keeps the host name.
     const isMock = Reflect.get(dispatcher, 'isMockActive');
     const dispatch = (each: object, handler: object) =>
-      dispatcher.dispatch(isMock ? each : Object.assign(each, { allowH2: false }), handler);
+      dispatcher.dispatch(isMock ? each : Object.assign(each, withoutHttp2), handler);
     const send = () => {
       if (this.#isOver) return;
       try {

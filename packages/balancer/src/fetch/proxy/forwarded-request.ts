@@ -82,8 +82,12 @@ export interface ForwardedRequest {
 
 const optionNames = ['key', 'isIdempotent', 'path', 'headers', 'body', 'trustsForwarded'];
 
+/** The default of a call's options, which needs no check. */
+export const noOptions: ProxyOptions = {};
+
 /** @throws InvalidArgumentError that names the first option that is not valid. */
 export function checkProxyOptions(options: ProxyOptions): void {
+  if (options === noOptions) return;
   const { path, headers, body, trustsForwarded } = parseKnown(options, 'options', optionNames);
   if (path !== undefined) parseString(path, 'path');
   if (trustsForwarded !== undefined) parseChoice(trustsForwarded, 'trustsForwarded', [true, false]);

@@ -4,7 +4,7 @@ import { InvalidArgumentError } from '@synod/core';
 import { deferred, describeValue, onAbort } from '@synod/core/toolkit';
 import type { BalancedFetch } from '../balanced-fetch.js';
 import { forward } from './forward.js';
-import { checkProxyOptions, type ProxyOptions } from './forwarded-request.js';
+import { checkProxyOptions, noOptions, type ProxyOptions } from './forwarded-request.js';
 import { NodeRequest } from './node-request.js';
 import { writeAnswer } from './node-response.js';
 import { type ProxyReport, Trace } from './report.js';
@@ -30,7 +30,7 @@ export async function proxyNode(
   upstream: BalancedFetch,
   request: IncomingMessage,
   response: ServerResponse,
-  options: ProxyOptions = {},
+  options: ProxyOptions = noOptions,
 ): Promise<ProxyReport> {
   checkProxyOptions(options);
   if (typeof request?.socket?.once !== 'function' || typeof response?.writeHead !== 'function')

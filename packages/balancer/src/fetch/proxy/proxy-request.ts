@@ -5,7 +5,7 @@ import type { BalancedFetch } from '../balanced-fetch.js';
 import { type Answer, isBodiless, linesOf, ownAnswer } from './answer.js';
 import { clientSilenceMsMax } from './client-body.js';
 import { forward } from './forward.js';
-import { type ClientRequest, checkProxyOptions, type ProxyOptions } from './forwarded-request.js';
+import { type ClientRequest, checkProxyOptions, noOptions, type ProxyOptions } from './forwarded-request.js';
 import { Trace } from './report.js';
 
 /**
@@ -34,7 +34,7 @@ const wholeBytesMax = 8 * 1024;
 export async function proxy(
   upstream: BalancedFetch,
   request: Request,
-  options: ProxyOptions = {},
+  options: ProxyOptions = noOptions,
 ): Promise<Response> {
   checkProxyOptions(options);
   const client = clientOf(request);
