@@ -104,7 +104,7 @@ async function openClient(test: TestContext, isListed = true) {
 it('the bundle for browsers contains nothing of the server or the mesh', async () => {
   const bundle = await bundleClient();
   const server = await readFile(pathOf('../../packages/transport-ws/dist/index.js'), 'utf8');
-  for (const name of ['onClientUp', 'authenticate', 'setPeers', 'node:']) {
+  for (const name of ['onClientUp', 'authenticate', 'cluster', 'node:']) {
     expect(server).toContain(name);
     expect(bundle).not.toContain(name);
   }
