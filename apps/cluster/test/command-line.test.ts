@@ -135,6 +135,7 @@ describe('the command line', () => {
     [['get', 'key', '--password=hunter2'], "unknown option '--password'"],
     [['get', 'key', "--usr=it's\nhunter2"], "unknown option '--usr'"],
     [['get', 'key', '-phunter2'], "unknown option '-p'"],
+    [['etcd', '--initial-cluster-token hunter2'], 'the first argument is not a valid flag'],
     [['node', 'hunter2'], 'the first argument is not a valid flag'],
     [['etcd', '--initial-cluster-token=', 'hunter2'], 'the argument after --initial-cluster-token'],
   ])('%j is refused without repeating the stray argument', async (args, reason) => {
