@@ -250,6 +250,12 @@ describe('put', () => {
     ['no default that is not JSON', field(z.any().default(() => new Set())), {}, {}],
     ['a coerced number', field(z.coerce.number()), { a: '5.50' }, { a: 5.5 }],
     ['seconds above their cap', z.object({ id, capped }), { capped: 100 }, { id: anyId, capped: 100 }],
+    [
+      'a number that is rounded to its neighbour',
+      field(z.array(z.number().transform(Math.round))),
+      { a: [1.4, 1] },
+      { a: [1.4, 1] },
+    ],
     ['a text for seconds above their cap', field(z.coerce.number().pipe(capped)), { a: '100' }, { a: '100' }],
     [
       'all digits of a text',

@@ -77,12 +77,13 @@ async function* candidatesFor(
   yield withAdded(input, output, stable);
 }
 
-/** Returns `normalized` with {@link foreignValue} wherever it has replaced a number of `input` by another one. */
+/** Returns `normalized` with {@link foreignValue} for the numbers of each path at which `input` has other numbers. */
 function withoutOtherNumbers(normalized: Tree, input: Tree): Tree {
   if (contains(normalized, input)) return normalized;
-  const given = numbersOf(input, spelledNumber);
+  const [given, kept] = [numbersOf(input, spelledNumber), numbersOf(normalized, spelledNumber)];
+  const isChanged = (path: string) => given.get(path)?.symmetricDifference(kept.get(path) ?? new Set()).size;
   const visit = (tree: Tree, path: string): Tree =>
-    typeof tree === 'number' && given.get(path)?.has(tree) === false
+    typeof tree === 'number' && isChanged(path)
       ? foreignValue
       : mapParts(tree, (part, key) => visit(part, pathTo(path, key)));
   return visit(normalized, '');
