@@ -51,6 +51,25 @@ it('leaves files alone that appear later, and only end like its own', async () =
   for (const name of names) expect(await fs.readFile(join(directory, name), 'utf8')).toBe(text);
 });
 
+it("refuses to set a mark that it would take for the application's file once it is damaged", async () => {
+  const storage = await openWalDirectory(directory);
+  await expect(storage.incarnations.mark?.('book', 'a reason')).rejects.toThrow('begin with "synod-"');
+  await storage.incarnations.mark?.('synod-book', 'a reason');
+  await storage.close();
+  await plant('synod-book.mark');
+  const reopened = await openWalDirectory(directory);
+  expect([...(reopened.incarnations.marks?.keys() ?? [])]).toEqual(['synod-book']);
+  await reopened.close();
+});
+
+it('deletes the unfinished copy of a segment under the name that format version 2 gave it', async () => {
+  await (await openWalDirectory(directory)).close();
+  await fs.rename(join(directory, 'wal/00000001.log'), join(directory, 'wal/00000001.log.aside'));
+  await plant('wal/copy.tmp');
+  await (await openWalDirectory(directory)).close();
+  expect(await fs.readdir(join(directory, 'wal'))).toEqual(['00000001.log']);
+});
+
 it('does not claim a directory that is only inspected', async () => {
   await expect(useWalDirectory(directory, inspectWal)).rejects.toThrow('contains no storage');
   expect(await listAll()).toEqual([]);

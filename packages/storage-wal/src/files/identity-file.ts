@@ -31,7 +31,7 @@ import { parseIncarnation, parseNodeId, readNodeId } from '@synod/core/toolkit';
 import { isOutOfSpace, StorageClosedError, StorageFailedError } from '../errors.js';
 import type { InspectedIdentity as Identity } from '../inspect/inspection.js';
 import { replaceFile } from './file-operations.js';
-import { isMarkName, writeMark } from './marks.js';
+import { isNodeMark, writeMark } from './marks.js';
 import {
   type FileFormat,
   openHeaderFile,
@@ -181,9 +181,10 @@ export class IncarnationFile implements IncarnationRegister {
   }
 
   async mark(name: string, text: string | undefined): Promise<void> {
-    if (!isMarkName(name)) {
+    const removesStored = text === undefined && this.#marks.has(name);
+    if (!isNodeMark(name) && !removesStored) {
       throw new InvalidArgumentError(
-        `the name of the mark is ${JSON.stringify(name)}: it must be 1 to 64 lower-case letters, digits or hyphens`,
+        `the name of the mark is ${JSON.stringify(name)}: it must be 1 to 64 lower-case letters, digits or hyphens, and begin with "synod-"`,
       );
     }
     await this.#inOrder(async () => {

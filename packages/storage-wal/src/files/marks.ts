@@ -35,14 +35,19 @@ const nodeMarks = new Set([
   ...['auth-enabled', 'leases-left', 'making-room'],
 ]);
 
-/** Returns whether a mark can have this name. */
-export function isMarkName(name: string): boolean {
+/** Returns whether a name has the form of a mark's name. */
+function isMarkName(name: string): boolean {
   return /^[a-z0-9-]{1,64}$/.test(name);
 }
 
 /** Returns whether a name in the root directory of the storage is that of a mark's file. */
 export function isMarkFile(name: string): boolean {
   return name.endsWith(markSuffix) && isMarkName(name.slice(0, -markSuffix.length));
+}
+
+/** Returns whether a mark with this name is recognized even if its file is damaged. No other mark may be set. */
+export function isNodeMark(name: string): boolean {
+  return nodeMarks.has(name) || (name.startsWith('synod-') && isMarkName(name));
 }
 
 /** Returns the path of a mark's file. */
@@ -76,7 +81,7 @@ export async function readMarks(
   for (const path of names.filter(isMarkFile).sort()) {
     const name = path.slice(0, -markSuffix.length);
     const text = await readText(fileSystem, path).catch(() => undefined);
-    if (text !== undefined || nodeMarks.has(name) || name.startsWith('synod-'))
+    if (text !== undefined || isNodeMark(name))
       marks.set(name, text ?? 'the mark is damaged, so the reason is unknown');
   }
   return marks;

@@ -8,6 +8,8 @@ import { isSegmentWith, walDirectory } from './segment.js';
 export const asideSuffix = '.aside';
 /** Name of a copy until it is complete. */
 export const copyName = `synod-copy${temporarySuffix}`;
+/** The same in format version 2. Only a segment that is aside shows that such a file is a copy. */
+const version2CopyName = `copy${temporarySuffix}`;
 
 /** Deletes a segment that was put aside if its copy is complete, and otherwise gives it its name back. */
 export async function restoreLastSegment(fileSystem: FileSystem): Promise<void> {
@@ -16,7 +18,7 @@ export async function restoreLastSegment(fileSystem: FileSystem): Promise<void> 
     const original = name.slice(0, -asideSuffix.length);
     const aside = `${walDirectory}/${name}`;
     // On some file systems a rename needs room, which an unfinished copy may have taken.
-    await fileSystem.remove(`${walDirectory}/${copyName}`);
+    for (const copy of [copyName, version2CopyName]) await fileSystem.remove(`${walDirectory}/${copy}`);
     // Without this sync, a power cut could keep the deletion, and lose the name of the copy.
     await fileSystem.syncDirectory(walDirectory);
     if (names.includes(original)) await fileSystem.remove(aside);
