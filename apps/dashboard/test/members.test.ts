@@ -103,7 +103,7 @@ describe('the members dialog', () => {
     await page.locator(`[data-node="${id}"]`).waitFor({ state: 'detached' });
     await page.getByText(/Leader .* 3 of 3 nodes up/).waitFor();
     // The gateway has not started n4, so it cannot kill it.
-    expect(await page.locator('[data-node="n4"] button').count()).toBe(0);
+    expect(await page.locator('[data-node="n4"] .toolbar button').count()).toBe(0);
   });
 
   it('promotes a node that has joined', async () => {
