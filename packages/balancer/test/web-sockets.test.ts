@@ -136,6 +136,19 @@ describe('a handshake', () => {
     expect(hedging.tryHedge).not.toHaveBeenCalled();
   });
 
+  it('counts against a server that leaves it unanswered, but not one that refuses it by closing', async () => {
+    const { a, b, url, failures } = await startFront();
+    echoOn(b);
+    a.on('upgrade', (_, socket) => socket.destroy());
+    await open(url);
+    expect(failures()).toBe(0);
+    const hanging = await startFront({ attemptTimeoutMs: 100 });
+    hanging.a.on('upgrade', (_, socket) => socket.on('error', () => {}));
+    dial(hanging.url, handshake);
+    await hanging.nextReport();
+    expect(hanging.failures()).toBe(1);
+  });
+
   it('holds back the bytes of its client until the status 101, and loses none of either side', async () => {
     const { a, url, nextReport } = await startFront();
     const client = dial(url, `${handshake}early`);

@@ -10,7 +10,8 @@ import {
   isAboutAnotherHost,
   isBlockedPort,
   isBrokenConnection,
-  isFailedWrite,
+  isOfTls,
+  isReset,
   isTimeout,
   proxyStatusOf,
   sourceOf,
@@ -79,6 +80,16 @@ export interface Caller {
    * milliseconds, and answered none.
    */
   readonly patienceMs?: number | undefined;
+  /** Set by the proxy. */
+  readonly forwarded?: Forwarded;
+}
+
+/** The parts of a forwarded request with which its client can make a working server end a connection. */
+interface Forwarded {
+  readonly body: Uint8Array | AsyncIterable<Uint8Array> | null;
+  readonly isHandshake?: boolean;
+  /** Has `host` only if the application has set it, usually to that of the client. */
+  readonly headers?: Readonly<Record<string, unknown>>;
 }
 
 /** What earlier attempts and health checks have shown. */
@@ -109,6 +120,8 @@ export interface Blame extends Pick<Outcome, 'result' | 'isExcused' | 'cause'> {
 
 /** If a body breaks off after it has been open for this many milliseconds, that does not count against the server. */
 const streamMs = 5000;
+/** A server gets a body of up to this length in one read, so it does not close the connection to avoid the rest. */
+const shortBodyBytesMax = 64 * 1024;
 
 /** Judges an attempt, and adds it to the evidence about its server and its URL. */
 export function blame(ending: Ending, evidence: Evidence): Blame {
@@ -188,14 +201,20 @@ function isServersEnd(end: ExchangeEnd): boolean {
  * fact died, the next connection shows that.
  */
 function followsFromCaller({ end, error, caller, hasStarted, status, hadSlowReader }: Ending): boolean {
-  const { upload, patienceMs } = caller;
+  const { upload, forwarded } = caller;
   if (hasStarted && upload?.isStalled) return true;
-  if (patienceMs === undefined || (end !== 'failure' && end !== 'stale')) return false;
+  if (forwarded === undefined || (end !== 'failure' && end !== 'stale')) return false;
   // A server may drop a client that reads too slowly, or whose WebSocket misbehaves.
   if (hadSlowReader || status === 101) return true;
-  // It may also close the connection of a body that is too long, before its answer has been read.
-  if (upload === undefined) return end === 'failure' && isFailedWrite(error);
-  return hasStarted && !upload.isSent && isBrokenConnection(error);
+  const { body, isHandshake, headers } = forwarded;
+  // Undici asks for the certificate of the name in `Host`.
+  if (!hasStarted) return headers?.host !== undefined && isOfTls(error);
+  if (!isBrokenConnection(error)) return false;
+  // Closing the connection is a usual way to refuse a handshake, or a body that is too long.
+  if (isHandshake || (upload !== undefined && !upload.isSent)) return true;
+  // A long body can fit into the kernel's buffers. Only a reset then shows that the server has not read all of it.
+  const isLong = body instanceof Uint8Array ? body.length > shortBodyBytesMax : body !== null;
+  return isLong && isReset(error);
 }
 
 /** Decides what the end of the request says about the server. */

@@ -19,6 +19,8 @@ const unrequestedContinue = 'UNREQUESTED_CONTINUE';
 
 const broken = 'connection broken';
 const timeout = 'timeout';
+const badCertificate = 'certificate not accepted';
+const tlsError = 'TLS error';
 
 /** The first row that matches applies. Any other error is taken for one of this machine, such as a lack of file descriptors. */
 const kinds: readonly ErrorKind[] = [
@@ -50,15 +52,15 @@ const kinds: readonly ErrorKind[] = [
     source: 'server',
   },
   // The server has refused the certificate of this client.
-  { codes: /ALERT_.*(CERTIFICATE|UNKNOWN_CA)/, description: 'certificate not accepted', source: 'nobody' },
+  { codes: /ALERT_.*(CERTIFICATE|UNKNOWN_CA)/, description: badCertificate, source: 'nobody' },
   // The X.509 codes of Node.js. It gives `UNSPECIFIED` to every refusal of OpenSSL that it has no name for.
   {
     codes:
       /^(CERT_|CRL_|UNABLE_TO_|ERROR_IN_C|SELF_SIGNED_|DEPTH_ZERO_|HOSTNAME_MISMATCH|INVALID_(CA|PURPOSE)$|PATH_LENGTH_EXCEEDED|UNSPECIFIED$|ERR_TLS_CERT_ALTNAME_)/,
-    description: 'certificate not accepted',
+    description: badCertificate,
     source: 'server',
   },
-  { codes: /^(ERR_SSL_|EPROTO$|ERR_TLS_DH_PARAM_SIZE)/, description: 'TLS error', source: 'server' },
+  { codes: /^(ERR_SSL_|EPROTO$|ERR_TLS_DH_PARAM_SIZE)/, description: tlsError, source: 'server' },
   // A client can cause long headers, for example with a long URL that comes back in `Location`.
   { codes: /^(UND_ERR_HEADERS|HPE_HEADER)_OVERFLOW$/, description: 'headers too long', source: 'nobody' },
   // RFC 9110 §15.2 allows this status, but undici does not.
@@ -124,9 +126,16 @@ export function isBrokenConnection(error: unknown): boolean {
   return causesOf(error)[0].kind?.description === broken;
 }
 
-/** Returns whether a connection broke while a request was being written to it. */
-export function isFailedWrite(error: unknown): boolean {
-  return isBrokenConnection(error) && systemCallOf(causesOf(error)[0]) === 'write';
+/** Returns whether a connection was reset, as it is when its peer closes it without reading all that has arrived. */
+export function isReset(error: unknown): boolean {
+  const [{ code }] = causesOf(error);
+  return code === 'ECONNRESET' || code === 'EPIPE';
+}
+
+/** Returns whether an error is one of TLS or of a certificate. */
+export function isOfTls(error: unknown): boolean {
+  const description = causesOf(error)[0].kind?.description;
+  return description === badCertificate || description === tlsError;
 }
 
 /**

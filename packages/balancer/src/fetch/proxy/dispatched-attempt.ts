@@ -89,6 +89,7 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
       signal,
       upload,
       patienceMs: clientPatienceMs(settings),
+      forwarded: request,
       awaitsFirstByte,
       abort: (error) => this.#giveUp('cut', error),
     });

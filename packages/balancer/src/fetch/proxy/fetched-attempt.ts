@@ -42,7 +42,7 @@ export async function sendWithFetch(
     isReplayable: stream === undefined,
     isRepeatable,
     key,
-    client: { upload, patienceMs: clientPatienceMs(upstream.settings) },
+    client: { upload, patienceMs: clientPatienceMs(upstream.settings), forwarded: { body: request.body } },
   };
   const result = await upstream
     .send(request, {
