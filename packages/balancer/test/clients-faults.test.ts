@@ -1,12 +1,18 @@
 /** What a client of the proxy does is no evidence against a server, but a server that hangs is still found. */
 import { once } from 'node:events';
+import { createServer } from 'node:https';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { getCACertificates, setDefaultCACertificates } from 'node:tls';
+import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { balancedFetch } from '../src/fetch/index.js';
 import { proxy } from '../src/fetch/proxy/index.js';
+import { EndpointHealth } from '../src/index.js';
+import { collectGarbage } from './collect-garbage.js';
 import { ask } from './fronts.js';
-import { dial, longUpload, nextRequest, plainGet, startFront } from './reporting-front.js';
+import { dial, longUpload, nextRequest, plainGet, serve, startFront } from './reporting-front.js';
 
 function useFakeTime(): void {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
@@ -73,6 +79,19 @@ describe.each([{}, { fetch }])('with %o', (base) => {
   });
 
   it.each([
+    [10, 1],
+    [2 ** 17, 0],
+    [2 ** 20 + 1, 0],
+  ])('a reset after %i bytes of a body counts %i times', async (bytes, count) => {
+    const { a, url, failures } = await startFront(base);
+    a.on('request', (request) => request.resume().on('end', () => request.socket.resetAndDestroy()));
+    expect([(await ask(url, { method: 'PUT' }, Buffer.alloc(bytes))).status, failures()]).toEqual([
+      502,
+      count,
+    ]);
+  });
+
+  it.each([
     ['headers that are too long', `HTTP/1.1 302 Found\r\nlocation: /${'x'.repeat(20_000)}\r\n\r\n`],
     ['an unrequested 100 Continue', 'HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n'],
   ])('%s cause no retry or ejection', async (_, answer) => {
@@ -118,6 +137,56 @@ describe.each([{}, { fetch }])('with %o', (base) => {
     expect(await nextReport()).toMatchObject({ outcome: 'abandoned', status: 408 });
     expect([(await received).slice(0, 12), failures()]).toEqual(['HTTP/1.1 408', 0]);
   });
+});
+
+it('a Host that the certificate of a server does not name causes no ejection', async () => {
+  const authority = createAuthority({ name: 'test', days: 1 });
+  const pair = issueCertificate(authority, { dnsNames: ['a.test'], days: 1 });
+  const trusted = getCACertificates();
+  setDefaultCACertificates([authority.cert]);
+  onTestFinished(() => setDefaultCACertificates(trusted));
+  const url = await serve(createServer(pair, (_, response) => response.end()));
+  const health = new EndpointHealth();
+  const upstream = balancedFetch([url.replace('http', 'https')], { health });
+  const outcomeOf = async (host?: string) => [
+    (await proxy(upstream, new Request('http://front/'), { headers: { host } })).status,
+    health.status()[0]?.failuresInARow,
+  ];
+  expect(await outcomeOf('a.test')).toEqual([200, 0]);
+  expect(await outcomeOf('other.test')).toEqual([502, 0]);
+  expect(await outcomeOf(), "the server's own address").toEqual([502, 1]);
+});
+
+it('an upload that is answered early ends when its client leaves', async () => {
+  const { a, front, url, nextReport } = await startFront();
+  a.on('request', (_, response) => response.writeHead(413).end());
+  const client = dial(url, longUpload());
+  const [[request]] = await Promise.all([nextRequest(front), nextReport()]);
+  client.destroy();
+  await new Promise((resolve) => request.socket.once('close', resolve));
+  // The proxy's wait for more of the body has a timer, which would keep the process alive.
+  expect(request.destroyed).toBe(true);
+});
+
+it('a body in tiny chunks is not kept as an object for each', async () => {
+  const { a, upstream } = await startFront();
+  a.on('request', (request, response) => request.pipe(response));
+  const chunks: WeakRef<Uint8Array>[] = [];
+  let kept = 0;
+  async function* bytes() {
+    for (let byte = 0; byte < 100; byte++) {
+      const chunk = Uint8Array.of(byte);
+      chunks.push(new WeakRef(chunk));
+      yield chunk;
+    }
+    await nextTurn();
+    collectGarbage();
+    kept = chunks.filter((chunk) => chunk.deref() !== undefined).length;
+  }
+  const init = { method: 'PUT', body: ReadableStream.from(bytes()), duplex: 'half' } as const;
+  const answer = await proxy(upstream, new Request('http://front/', init));
+  expect([...(await answer.bytes())]).toEqual([...chunks.keys()]);
+  expect(kept).toBeLessThan(10);
 });
 
 it('proxy answers 408 too', async () => {

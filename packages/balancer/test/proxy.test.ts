@@ -447,6 +447,16 @@ it('proxy frees the server of a client that reads nothing for a minute, but not 
   await expect(reader?.read()).rejects.toThrow('read nothing');
 });
 
+it('proxy stops reading a body that a middleware has made longer than its Content-Length', async () => {
+  let parts = 0;
+  const body = new ReadableStream({
+    pull: (stream) => (++parts < 20 ? stream.enqueue(mebibyte) : stream.close()),
+  });
+  const init = { method: 'PUT', headers: { 'content-length': '100' }, body, duplex: 'half' } as const;
+  expect((await proxy(balancedFetch([a.url]), new Request('http://front/', init))).status).toBe(400);
+  expect(parts).toBeLessThan(10);
+});
+
 it.each([
   [{ header: {} }, 'did you mean headers'],
   [{ key: 'k' }, 'sticky'],

@@ -77,6 +77,10 @@ export class NodeRequest implements ClientRequest {
     this.#isDropped = true;
     const resume = () => void this.#request.resume();
     this.#chunks.return?.().then(resume, resume);
+    if (this.#request.complete) return;
+    // After its response, Node no longer ends a request with its connection. A read would wait until its time limit.
+    const stopListening = onAbort(this.signal, () => this.#request.destroy());
+    this.#request.once('close', stopListening);
   }
 
   #hasBody(): boolean {

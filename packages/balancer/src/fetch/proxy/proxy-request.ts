@@ -9,12 +9,6 @@ import { type ClientRequest, checkProxyOptions, noOptions, type ProxyOptions } f
 import { Trace } from './report.js';
 
 /**
- * A body of up to this length is read in one piece, because servers that create their `Request` lazily are much slower
- * once its `body` is touched. The limit on a client's silence then applies to the whole body.
- */
-const wholeBytesMax = 8 * 1024;
-
-/**
  * Forwards a request to one of the servers, and returns the response as soon as it begins. If its body breaks later, the
  * stream fails. A `Request` does not show the client's address, so pass `X-Forwarded-For` in the option `headers`.
  *
@@ -73,16 +67,7 @@ function openBody(
 ): ReturnType<ClientRequest['openBody']> {
   if (request.method === 'GET' || request.method === 'HEAD')
     return Number(headers['content-length']) > 0 || 'transfer-encoding' in headers ? 'lost' : 'none';
-  if (request.bodyUsed) return 'used';
-  if (Number(headers['content-length']) <= wholeBytesMax) {
-    let isRead = false;
-    return async () => {
-      if (isRead) return {};
-      isRead = true;
-      return { value: new Uint8Array(await request.arrayBuffer()) };
-    };
-  }
-  if (request.body?.locked) return 'used';
+  if (request.bodyUsed || request.body?.locked) return 'used';
   const reader = request.body?.getReader();
   return reader === undefined ? 'none' : () => reader.read();
 }
