@@ -81,3 +81,14 @@ it('the retries of a global dispatcher repeat no write of balancedFetch or of th
   expect((await proxy(client, new Request('http://front/', { method: 'DELETE' }))).status).toBe(502);
   expect(a.requests).toEqual(['DELETE /', 'DELETE /']);
 });
+
+it("a global dispatcher that repeats a request cannot send the proxy's long body again", async () => {
+  const previous = undici.getGlobalDispatcher();
+  undici.setGlobalDispatcher(new undici.Agent().compose(resend));
+  onTestFinished(() => undici.setGlobalDispatcher(previous));
+  const [a] = await twoServers();
+  const lengths: number[] = [];
+  a.handler = (_, response, body) => void response.end(String(lengths.push(body.length)));
+  const request = new Request('http://front/', { method: 'PUT', body: 'x'.repeat(2 ** 21) });
+  expect([(await proxy(balancedFetch([a.url]), request)).ok, lengths]).toEqual([false, [2 ** 21]]);
+});
