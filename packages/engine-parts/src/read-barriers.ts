@@ -144,7 +144,8 @@ export class ReadBarriers {
 
 /** Returns the position of a request in a list that is in ascending order of requests, or -1 if it is not there. */
 export function positionOfRequest(list: readonly { readonly request: number }[], request: number): number {
-  let [start, end] = [0, list.length];
+  let start = 0;
+  let end = list.length;
   while (start < end) {
     const middle = (start + end) >>> 1;
     if ((list[middle]?.request ?? request) < request) start = middle + 1;

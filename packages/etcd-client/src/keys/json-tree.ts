@@ -133,7 +133,8 @@ export function isRounded(tree: Tree | undefined): boolean {
 /** `1.0` is the same as `1`, but a long number is not the same as its rounded form. */
 function isSameScalar(one: Scalar, other: Scalar): boolean {
   if (!isRaw(one) && !isRaw(other)) return one === other;
-  const [first, second] = [JSON.stringify(one), JSON.stringify(other)];
+  const first = JSON.stringify(one);
+  const second = JSON.stringify(other);
   const digitsOf = (text: string) => /[1-9](\d*[1-9])?/.exec(text.replace(/\.|e.*/gi, ''))?.[0];
   return Number(first) === Number(second) && digitsOf(first) === digitsOf(second);
 }

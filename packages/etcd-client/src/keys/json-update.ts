@@ -156,7 +156,8 @@ async function withNeededDefaults(
   const back = await read(merged);
   const isChanged = new Set(changed);
   const supplied = Object.keys(result).filter((name) => {
-    const [own, shown] = [partOf(stored, name), partOf(given, name)];
+    const own = partOf(stored, name);
+    const shown = partOf(given, name);
     return !isChanged.has(name) && !contains(own, shown) && contains(shown, own);
   });
   const misreadIn = (reading: Reading | undefined) =>

@@ -80,7 +80,8 @@ async function* candidatesFor(
 /** Returns `normalized` with {@link foreignValue} for the numbers of each path at which `input` has other numbers. */
 function withoutOtherNumbers(normalized: Tree, input: Tree): Tree {
   if (contains(normalized, input)) return normalized;
-  const [given, kept] = [numbersOf(input, spelledNumber), numbersOf(normalized, spelledNumber)];
+  const given = numbersOf(input, spelledNumber);
+  const kept = numbersOf(normalized, spelledNumber);
   const isChanged = (path: string) => given.get(path)?.symmetricDifference(kept.get(path) ?? new Set()).size;
   const visit = (tree: Tree, path: string): Tree =>
     typeof tree === 'number' && isChanged(path)

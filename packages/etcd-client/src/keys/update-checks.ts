@@ -47,7 +47,8 @@ export interface Update {
 /** Refuses a change that would replace stored data which the function has not seen. */
 export function demandSeen({ stored, given, changed }: Update): void {
   for (const name of changed) {
-    const [own, shown] = [partOf(stored, name), partOf(given, name)];
+    const own = partOf(stored, name);
+    const shown = partOf(given, name);
     if (isScalar(own) ? !isRounded(own) : contains(shown, own)) continue;
     // The schema may show the field under another name.
     if (shown === undefined && Object.values(given).some((each) => contains(each, own))) continue;
@@ -107,7 +108,8 @@ async function demandStable({ read }: Update, value: Fields, names: string[], ou
  * a schema that converts seconds to milliseconds and caps them looks like one that only caps.
  */
 function losesNumber(given: Tree | undefined, result: Tree | undefined, back: Tree | undefined): boolean {
-  const [before, after] = [numbersOf(given), numbersOf(back)];
+  const before = numbersOf(given);
+  const after = numbersOf(back);
   return numbersOf(result)
     .entries()
     .some(([path, numbers]) => {
@@ -172,12 +174,10 @@ async function demandRemoval(
     isRestored(partOf(given, name), partOf(result, name), partOf(back, name)),
   );
   if (restored.length === 0) return;
-  const [isRestoredField, isAtTop] = [
-    new Set<string | number>(restored),
-    restored.some((name) => !Object.hasOwn(result, name)),
-  ];
+  const restoredFields = new Set<string | number>(restored);
+  const isAtTop = restored.some((name) => !Object.hasOwn(result, name));
   const known = mapParts(merged, (part, name) => {
-    if (isRestoredField.has(name)) return restrictedTo(part, partOf(back, name));
+    if (restoredFields.has(name)) return restrictedTo(part, partOf(back, name));
     return isAtTop && partOf(result, name) === undefined ? undefined : part;
   });
   if (isEqual(known, merged)) return;
