@@ -188,6 +188,7 @@ describe('values of the wrong type', () => {
     ['result of a pick is "ok"', { result: 'ok' }],
     ['cause is 503: it must be a string', { cause: 503 }],
     ['isExcused is "no"', { isExcused: 'no' }],
+    ['isAmbiguous is "no"', { isAmbiguous: 'no' }],
   ])('an invalid outcome is rejected, and the pick can still be completed: %s', (message, invalid) => {
     const pick = balancer.pick({ nowMs: 0 });
     if (pick.type === 'none') return expect.unreachable();

@@ -1,17 +1,19 @@
 /** What a client of the proxy does is no evidence against a server, but a server that hangs is still found. */
 import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:https';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
+import { Random } from '@synod/core';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';
-import { proxy } from '../src/fetch/proxy/index.js';
-import { EndpointHealth } from '../src/index.js';
+import { allowWebSockets, proxy } from '../src/fetch/proxy/index.js';
+import { AdaptiveRoundRobin, EndpointHealth } from '../src/index.js';
 import { collectGarbage } from './collect-garbage.js';
-import { ask } from './fronts.js';
+import { ask, listenerOf } from './fronts.js';
 import { dial, longUpload, nextRequest, plainGet, serve, startFront } from './reporting-front.js';
 
 function useFakeTime(): void {
@@ -155,6 +157,49 @@ it('a Host that the certificate of a server does not name causes no ejection', a
   expect(await outcomeOf('a.test')).toEqual([200, 0]);
   expect(await outcomeOf('other.test')).toEqual([502, 0]);
   expect(await outcomeOf(), "the server's own address").toEqual([502, 1]);
+});
+
+it('a server may refuse the name in Host by closing the connection', async () => {
+  const server = createHttpServer().on('connection', (socket) => socket.destroy());
+  const health = new EndpointHealth();
+  const upstream = balancedFetch([(await serve(server)).replace('http', 'https')], { health });
+  const { status } = await proxy(upstream, new Request('http://front/'), { headers: { host: 'other.test' } });
+  expect([status, health.status()[0]?.failuresInARow]).toEqual([502, 0]);
+});
+
+describe('a server with failures that a client could have caused', () => {
+  const resetting = () => createHttpServer(({ socket }) => socket.resetAndDestroy());
+  const handshake = { headers: { connection: 'upgrade', upgrade: 'websocket' } };
+
+  it.each([
+    ['uploads', 'http', resetting, { method: 'PUT' }, Buffer.alloc(2 ** 17)],
+    ['handshakes', 'http', resetting, handshake, undefined],
+    ['TLS', 'https', () => createServer(), {}, undefined],
+  ])('gets few requests if it alone fails at %s', async (_, scheme, create, options, body) => {
+    const broken = create();
+    let connections = 0;
+    broken.on('connection', () => connections++);
+    const working = createHttpServer((request, response) => request.resume().on('end', () => response.end()));
+    const servers = [(await serve(broken)).replace('http', scheme), await serve(working)];
+    const health = new EndpointHealth();
+    const strategy = new AdaptiveRoundRobin({ random: new Random(1) });
+    const upstream = balancedFetch(servers, { health, strategy, nowMs: () => 0 });
+    const front = createHttpServer(listenerOf('proxyNode', upstream, { headers: { host: 'a.test' } }));
+    allowWebSockets(front);
+    const url = await serve(front);
+    for (let sent = 0; sent < 60; sent++) await ask(url, options, body);
+    expect(connections).toBeLessThan(15);
+    expect(upstream.balancer.status()[0]?.requests.failure).toBe(connections);
+    expect(health.status()[0]?.failuresInARow).toBe(0);
+  });
+
+  it('is not cleared of its other failures by them', async () => {
+    const { a, url, failures } = await startFront();
+    a.on('request', ({ socket }) => socket.resetAndDestroy());
+    await ask(url, { method: 'PUT' }, 'short');
+    await ask(url, { method: 'PUT' }, Buffer.alloc(2 ** 17));
+    expect(failures()).toBe(1);
+  });
 });
 
 it('an upload that is answered early ends when its client leaves', async () => {

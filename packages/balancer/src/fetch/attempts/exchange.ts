@@ -172,8 +172,8 @@ export class Exchange implements OpenAttempt {
       excusesStale: this.#choice.excusesStale,
     };
     this.blame = blame(ending, balancing);
-    const { party, result, isExcused, cause } = this.blame;
-    balancing.balancer.done(this.#pick, { result, isExcused, cause, nowMs, latencyMs });
+    const { party, result, isExcused, isAmbiguous, cause } = this.blame;
+    balancing.balancer.done(this.#pick, { result, isExcused, isAmbiguous, cause, nowMs, latencyMs });
     if (party === 'server') balancing.servers.failed(endpoint, nowMs);
   }
 

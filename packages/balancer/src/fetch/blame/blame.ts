@@ -1,6 +1,6 @@
 /**
  * Decides whose fault the end of an attempt is. Other files only collect facts. Health, retries, the proxy's status and
- * its report all use this one result. What a caller or a client of the proxy does is no evidence against a server.
+ * its report all use this one result. What a caller or a client of the proxy does gets no server ejected.
  */
 import type { Outcome } from '../../pick.js';
 import type { Upload } from '../bodies/stream-body.js';
@@ -105,7 +105,7 @@ export interface Evidence {
 }
 
 /** Whose fault the end of an attempt is, and the outcome for the balancer. */
-export interface Blame extends Pick<Outcome, 'result' | 'isExcused' | 'cause'> {
+export interface Blame extends Pick<Outcome, 'result' | 'isExcused' | 'isAmbiguous' | 'cause'> {
   /**
    * - `server`: it counts against the server.
    * - `connection`: the connection was stale, so the same server may be tried again.
@@ -131,12 +131,19 @@ export function blame(ending: Ending, evidence: Evidence): Blame {
   const isTransient = isServersEnd(end) || end === 'unexplained';
   if (!hasFailingStatus && end !== 'success') {
     const hasError = isTransient || end === 'localFailure';
-    const { upload, signal } = ending.caller;
+    const { upload, signal, forwarded } = ending.caller;
     // An abort can break the body too, and says more.
     if (upload?.hasFailed && (hasError || !signal?.aborted))
       return withoutVerdict('request', 'the body of the request broke', false);
     if (hasError && sourceOf(error) === 'request') return withoutVerdict('request', causeOf(ending), false);
-    if (end === 'unexplained' || followsFromCaller(ending))
+    if (forwarded !== undefined && (end === 'failure' || end === 'stale')) {
+      // A server may drop a client that reads too slowly, or whose WebSocket misbehaves.
+      if (ending.hadSlowReader || ending.status === 101)
+        return withoutVerdict('nobody', causeOf(ending), true);
+      if (mayBeRefusal(ending, forwarded))
+        return { party: 'nobody', isTransient, result: 'failure', isAmbiguous: true, cause: causeOf(ending) };
+    }
+    if (end === 'unexplained' || (ending.hasStarted && upload?.isStalled))
       return withoutVerdict('nobody', causeOf(ending), isTransient);
   }
   const verdict = judge(ending, evidence);
@@ -197,21 +204,19 @@ function isServersEnd(end: ExchangeEnd): boolean {
 }
 
 /**
- * Returns whether a working server could have ended the request like this because of its caller. If the server has in
- * fact died, the next connection shows that.
+ * Returns whether a working server could have refused a client's request like this. A broken one looks the same, so
+ * only a comparison with the other servers can tell them apart, and the strategy makes that.
  */
-function followsFromCaller({ end, error, caller, hasStarted, status, hadSlowReader }: Ending): boolean {
-  const { upload, forwarded } = caller;
-  if (hasStarted && upload?.isStalled) return true;
-  if (forwarded === undefined || (end !== 'failure' && end !== 'stale')) return false;
-  // A server may drop a client that reads too slowly, or whose WebSocket misbehaves.
-  if (hadSlowReader || status === 101) return true;
-  const { body, isHandshake, headers } = forwarded;
-  // Undici asks for the certificate of the name in `Host`.
-  if (!hasStarted) return headers?.host !== undefined && isOfTls(error);
+function mayBeRefusal(
+  { error, caller, hasStarted }: Ending,
+  { body, isHandshake, headers }: Forwarded,
+): boolean {
+  // Undici asks for the certificate of the name in `Host`. For an unknown name, a server may send any certificate or
+  // alert, or close the connection.
+  if (!hasStarted) return headers?.host !== undefined && (isOfTls(error) || isBrokenConnection(error));
   if (!isBrokenConnection(error)) return false;
   // Closing the connection is a usual way to refuse a handshake, or a body that is too long.
-  if (isHandshake || (upload !== undefined && !upload.isSent)) return true;
+  if (isHandshake || caller.upload?.isSent === false) return true;
   // A long body can fit into the kernel's buffers. Only a reset then shows that the server has not read all of it.
   const isLong = body instanceof Uint8Array ? body.length > shortBodyBytesMax : body !== null;
   return isLong && isReset(error);
