@@ -10,6 +10,8 @@ it.each([
   ['PATH_LENGTH_EXCEEDED', true],
   ['ERROR_IN_CERT_NOT_AFTER_FIELD', true],
   ['UNSPECIFIED', true],
+  ['ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE', true],
+  ['ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE', false],
   ['INVALID_CALL', false],
 ])('%s counts against the server: %s', (code, counts) => {
   expect(sourceOf({ code }) === 'server').toBe(counts);

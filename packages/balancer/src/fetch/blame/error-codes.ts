@@ -190,7 +190,8 @@ function causesOf(given: unknown, depth = 0): [Cause, ...Cause[]] {
 
 function codeOf({ code, name, message }: Cause['error']): string | undefined {
   if (code === 'UND_ERR_SOCKET' && message === 'bad response') return unrequestedContinue;
-  if (typeof code === 'string' && /^\w{1,64}$/.test(code)) return code;
+  // OpenSSL's names of alerts have a slash, as in `ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE`.
+  if (typeof code === 'string' && /^[\w/]{1,64}$/.test(code)) return code;
   return name === 'HTTPParserError' ? parserError : undefined;
 }
 
