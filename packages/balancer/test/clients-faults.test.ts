@@ -1,4 +1,4 @@
-/** What a client of the proxy does is no evidence against a server, but a server that hangs is still found. */
+/** What a client of the proxy does gets no server ejected, but a broken server is still found or avoided. */
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:https';
