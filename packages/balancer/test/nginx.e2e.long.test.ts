@@ -85,6 +85,9 @@ it.for(['proxyNode', 'proxy'] as const)(
     );
     for (const [name, { differs, isResolvedByRequest }] of Object.entries(proxyCases)) {
       const [got, expected] = [await observeCase(ours, name), await observeCase(theirs, name)];
+      // `proxy` adds the length of a chunked body that has arrived completely. A wrong length would change the body.
+      if (form === 'proxy' && expected.headers?.['content-length'] === undefined)
+        delete got.headers?.['content-length'];
       if (differs && !(isResolvedByRequest && form === 'proxy'))
         expect.soft(got, `${name}: ${differs}`).not.toEqual(expected);
       else expect.soft(got, name).toEqual(expected);

@@ -90,7 +90,7 @@ export const proxyCases: Readonly<Record<string, ProxyCase>> = {
   'no answer': { answer: (response) => response.destroy() },
   'no HTTP': { answer: (response) => response.socket?.end('HTTP/1.1 200 OK\r\nbad header\r\n\r\n') },
   'named by the client': {
-    request: { headers: { connection: 'x-hop', 'x-hop': '1' } },
+    request: { headers: { connection: 'close, x-hop', 'x-hop': '1' } },
   },
   'named by the server': {
     answer: answering(200, { connection: 'x-hop', 'x-hop': '1' }),
@@ -125,7 +125,7 @@ export const answerCase: http.RequestListener = (request, response) => {
 };
 
 /** Runs a case through a proxy, and returns what the server and the client have received. */
-export async function observeCase(url: string, name: string): Promise<object> {
+export async function observeCase(url: string, name: string) {
   const { request, body: sent } = proxyCases[name] ?? {};
   seen = undefined;
   const headers = { host: 'front', 'x-case': name, ...request?.headers };
