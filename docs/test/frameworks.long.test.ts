@@ -25,7 +25,8 @@ beforeAll(async () => {
   await new Subprocess([...install, ...copyPackages('synod')], { cwd: root, env }).result();
   for (const file of ['nestjs/invoices.service.ts', 'nextjs/instrumentation.js', 'pm2/server.js'])
     edit(file, '0 3 * * *', '* * * * * *');
-  const flags = '--strict --experimentalDecorators --emitDecoratorMetadata --module nodenext --skipLibCheck';
+  const flags =
+    '--strict --experimentalDecorators --emitDecoratorMetadata --module nodenext --skipLibCheck --types node';
   await start('nestjs', `tsc main.ts invoices.service.spec.ts ${flags}`).result();
 });
 afterEach(killSubprocesses);
