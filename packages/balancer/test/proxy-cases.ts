@@ -142,7 +142,7 @@ export async function observeCase(url: string, name: string) {
 }
 
 /** Removes the headers that each hop sets for itself. */
-function withoutOwn(headers: http.IncomingHttpHeaders, ...names: string[]): object {
+function withoutOwn(headers: http.IncomingHttpHeaders, ...names: string[]) {
   const own = ['connection', 'transfer-encoding', ...names];
   return Object.fromEntries(Object.entries(headers).filter(([name]) => !own.includes(name)));
 }

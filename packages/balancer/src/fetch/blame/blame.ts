@@ -3,7 +3,7 @@
  * its report all use this one result. What a caller or a client of the proxy does gets no server ejected.
  */
 import type { Outcome } from '../../pick.js';
-import type { Upload } from '../bodies/stream-body.js';
+import type { Upload } from '../bodies/upload.js';
 import type { BadUrls, RequestLine } from './bad-urls.js';
 import {
   describeError,
