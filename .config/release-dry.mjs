@@ -26,7 +26,11 @@ pnpmInClone('exec', 'changeset', 'status', '--verbose');
 // The check `release` below no longer finds the changesets.
 pnpmInClone('exec', 'node', '.config/release-pending.mjs');
 say('new versions and changelogs');
-pnpmInClone('exec', 'changeset', 'version');
+// Changesets fails if nothing is pending, as before the first release.
+const pending = fs
+  .readdirSync(path.join(clone, '.changeset'))
+  .filter((name) => /(?<!^README)\.md$/.test(name));
+if (pending.length > 0) pnpmInClone('exec', 'changeset', 'version');
 // The lock file must match the new versions, which the packages include.
 pnpmInClone('install', '--no-frozen-lockfile', '--prefer-offline', '--reporter=silent');
 pnpmInClone('--dir', '.config', 'run', 'release:first');
