@@ -6,7 +6,7 @@ export default library({
     'src/http/index.ts',
     'src/internal.ts',
     'src/http/internal.ts',
-    'src/host/embedded-store.ts',
+    'src/embedded/embedded-store.ts',
     'src/main.ts',
   ],
 });

@@ -13,7 +13,7 @@ export async function embed(options: EmbedOptions, limits?: CallOptions): Promis
     // Imported on demand, so that users of the in-memory `startEtcd` do not load the telemetry code.
     const { openEmbeddedStore } = await loadCode(
       'the embedded store',
-      () => import('./host/embedded-store.js'),
+      () => import('./embedded/embedded-store.js'),
     );
     return await openEmbeddedStore(options, signal);
   });

@@ -9,7 +9,7 @@ import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { AccessControl, anyUser } from '../src/auth/access-control.js';
 import { ClientPort } from '../src/host/client-port.js';
 import { StoreHost } from '../src/host/store-host.js';
-import { StoreObserver } from '../src/host/store-observer.js';
+import { StoreObserver } from '../src/observing/store-observer.js';
 import { probeRoutes } from '../src/services/probes.js';
 import { joined, restoreFrom } from './kv/support/machine.js';
 import { acceptedCallers, callTable } from './support/call-table.js';

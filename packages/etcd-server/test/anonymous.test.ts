@@ -8,8 +8,8 @@ import { cleanUp, eventually, temporaryDirectory } from '@synod/testing/internal
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { AccessControl, anyUser } from '../src/auth/access-control.js';
 import { Passwords } from '../src/auth/passwords.js';
-import { RootLogin } from '../src/host/root-login.js';
 import { embed, type StartEtcdOptions } from '../src/index.js';
+import { RootLogin } from '../src/rest/root-login.js';
 import { jsonClient, started } from './support/clients.js';
 import { codecOf, framed, rawClient, serve, statusOf } from './wire/stub-server.js';
 

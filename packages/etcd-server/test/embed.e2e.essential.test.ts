@@ -123,7 +123,7 @@ it('a shared node revokes the locks of killed processes, but neither those of a 
   const options = { id: 'n1', directory: await temporaryDirectory('embed'), serve: { port } };
   const hold = async (name: string) => {
     const source = `
-      const { openSharedStore } = await import('${new URL('../dist/host/embedded-store.js', import.meta.url)}');
+      const { openSharedStore } = await import('${new URL('../dist/embedded/embedded-store.js', import.meta.url)}');
       const { client } = await openSharedStore(${JSON.stringify({ ...options, client: { timeoutMs: 60_000 } })});
       await client.lock('${name}', { ttlMs: 600_000 });
       await client.keys('cache/').put('${name}', 1, { ttlMs: 600_000 });

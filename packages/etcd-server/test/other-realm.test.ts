@@ -4,7 +4,7 @@ import { Socket } from 'node:net';
 import { runInNewContext } from 'node:vm';
 import { messageType } from '@synod/etcd-client/internal/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { copyOptions } from '../src/host/shared-options.js';
+import { copyOptions } from '../src/embedded/shared-options.js';
 import { HttpRequest } from '../src/http/http-request.js';
 import { encodeJson } from '../src/wire/json.js';
 

@@ -6,9 +6,9 @@ import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { accountChanges, type MetadataChange } from '../src/auth/accounts.js';
 import { StoreHost } from '../src/host/store-host.js';
-import { StoreObserver } from '../src/host/store-observer.js';
 import { encodeControl } from '../src/kv/commands/control-command.js';
 import { KvStateMachine } from '../src/kv/kv-state-machine.js';
+import { StoreObserver } from '../src/observing/store-observer.js';
 
 afterAll(cleanUp);
 

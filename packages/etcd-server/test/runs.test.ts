@@ -4,8 +4,8 @@ import type { CloseOptions, ScheduledRun, ScheduleOptions } from '@synod/etcd-cl
 import { Connection, createClient } from '@synod/etcd-client/internal/wire';
 import { finishSteps } from '@synod/node/internal/tasks';
 import { expect, it, vi } from 'vitest';
-import { JobMonitor } from '../src/host/job-monitor.js';
-import { readJobs } from '../src/host/job-queries.js';
+import { JobMonitor } from '../src/observing/job-monitor.js';
+import { readJobs } from '../src/rest/job-queries.js';
 import { type EtcdNode, storeOf } from '../src/start-etcd.js';
 import {
   channelOf,

@@ -60,7 +60,7 @@ it('the store does not load the runtime of machines', async () => {
 
 it('the store does not load the main entry point of its package, which has startEtcd', async () => {
   const urls = await filesLoadedBy('await (await synod.embed(node)).close();');
-  expect(urls).toContain('/etcd-server/dist/host/embedded-store.js');
+  expect(urls).toContain('/etcd-server/dist/embedded/embedded-store.js');
   expect(urls).not.toContain('/etcd-server/dist/index.js');
   expect(urls).not.toContain('client-port');
   expect(urls).not.toContain('/ws/wrapper.mjs');

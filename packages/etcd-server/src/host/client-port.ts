@@ -13,14 +13,14 @@ import { HttpServer } from '../http/http-server.js';
 import { type ListenAddress, reachableHost, urlOf } from '../http/listeners.js';
 import { RestError, startingError } from '../http/rest-errors.js';
 import { type HttpHandler, type HttpRoute, route } from '../http/routes.js';
+import type { StoreObserver } from '../observing/store-observer.js';
+import { callOf, type LoginOptions, RootLogin, throwAsRestError } from '../rest/root-login.js';
 import { type CallInterceptor, deferredServices } from '../services/call-gate.js';
 import { probeRoutes } from '../services/probes.js';
 import { sizeLimits } from '../settings.js';
 import { ClientProtocols, type ClientProtocolsOptions } from '../wire/client-protocols.js';
 import type { Callers } from '../wire/server-call.js';
 import { callersOf } from './callers.js';
-import { callOf, type LoginOptions, RootLogin, throwAsRestError } from './root-login.js';
-import type { StoreObserver } from './store-observer.js';
 
 /** Options of a {@link ClientPort}. */
 export interface ClientPortOptions extends LoginOptions {

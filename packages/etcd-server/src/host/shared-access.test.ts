@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { cleanUp, needs, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { openSharedStore } from './embedded-store.js';
+import { openSharedStore } from '../embedded/embedded-store.js';
 import { connectToNode, publishAccess } from './shared-access.js';
 
 afterAll(cleanUp);

@@ -5,12 +5,12 @@ import type { StoreSettings } from '@synod/node';
 import type { OpenStore } from '../etcd-server.js';
 import { until } from '../http/http-server.js';
 import { listenOn } from '../http/listeners.js';
+import type { StoreObserver } from '../observing/store-observer.js';
 import { deferredServices } from '../services/call-gate.js';
 import { sizeLimits } from '../settings.js';
 import { ClientProtocols } from '../wire/client-protocols.js';
 import { whenCaughtUp } from './client-port.js';
 import { publishAccess, type SharedAccess, sharedHost, verifyClient } from './shared-access.js';
-import type { StoreObserver } from './store-observer.js';
 
 /** Limits of the connections that have not proved the secret. Above `countMax`, a new one replaces the oldest. */
 const unproven = { countMax: 64, timeoutMs: 10_000 };

@@ -12,8 +12,8 @@ import type {
   LeasesDocument,
   RangeDocument,
 } from '@synod/telemetry/internal';
-import { keysIn } from '../host/job-queries.js';
 import { type KeyValue, type KvStateMachine, keysWith } from '../kv/index.js';
+import { keysIn } from './job-queries.js';
 import { base64Of, textOf } from './key-encoding.js';
 
 /** Selects up to `limit` keys or changes. An empty prefix stands for all keys. */

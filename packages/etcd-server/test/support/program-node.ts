@@ -5,7 +5,7 @@ import { parseSettings } from '@synod/node/internal';
 import { onTestFinished } from 'vitest';
 import { ClientPort, type ClientPortOptions } from '../../src/host/client-port.js';
 import { StoreHost } from '../../src/host/store-host.js';
-import { StoreObserver } from '../../src/host/store-observer.js';
+import { StoreObserver } from '../../src/observing/store-observer.js';
 
 export type Engine = 'raft' | 'paxos';
 export type ProgramNode = Awaited<ReturnType<typeof startProgramNode>>;

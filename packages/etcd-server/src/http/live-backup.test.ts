@@ -4,8 +4,8 @@ import { backupBytes, readBackup, takeBackup } from '@synod/node/backup';
 import type { InternalNode } from '@synod/node/internal';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { encodePut } from '../../test/kv/support/encoders.js';
-import { backupRoute, type DownloadLimits, HttpServer, readErrorDocument } from '../http/internal.js';
 import { KvStateMachine } from '../kv/index.js';
+import { backupRoute, type DownloadLimits, HttpServer, readErrorDocument } from './internal.js';
 
 const servers: HttpServer[] = [];
 

@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '@synod/core';
 import { RpcError, status } from '@synod/etcd-client/internal/wire';
-import type { Backend } from '../services/backend.js';
+import type { Backend } from './backend.js';
 
 const method = 'etcd.confirmAccounts';
 /** Time limit of one round of confirmations, in milliseconds. It is below the five seconds that `etcdctl` waits. */

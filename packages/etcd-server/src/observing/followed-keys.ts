@@ -6,10 +6,10 @@ import type { Steps } from '@synod/core';
 import { isStepFull } from '@synod/node/internal/tasks';
 import { type Change, intervalOf, type KeyValue, keysWith, keyText } from '../kv/index.js';
 import { type SeededKey, seededKey } from '../kv/store/large-map.js';
+import { keysIn } from '../rest/job-queries.js';
 import type { Backend } from '../services/backend.js';
 import { inSlices } from '../slices.js';
 import type { Subscriber } from '../watch/change-feed.js';
-import { keysIn } from './job-queries.js';
 
 /** Subscribes to the store's change feed, and updates `summaries` until `store.feed.delete` unsubscribes it. */
 export class FollowedKeys<Summary> implements Subscriber {

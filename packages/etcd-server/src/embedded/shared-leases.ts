@@ -9,7 +9,7 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Channel, decode, encodeFrame, prefixBytes } from '@synod/etcd-client/internal/wire';
 import { type InternalNode, ownerOnly, processTable } from '@synod/node/internal';
-import type { ProcessLeases } from './process-leases.js';
+import type { ProcessLeases } from '../host/process-leases.js';
 
 /**
  * Bit widths in a lease id, which consists of a leading 1, the random prefix, and a counter. The ids that

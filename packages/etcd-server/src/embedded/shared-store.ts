@@ -12,7 +12,7 @@ import { afterReading, createClient, Http2Channel } from '@synod/etcd-client/int
 import type { NodeSettings } from '@synod/node';
 import { warn } from '@synod/node/internal';
 import type { EmbeddedStore, EmbedOptions, SharedStore } from '../embed-types.js';
-import { connectToNode } from './shared-access.js';
+import { connectToNode } from '../host/shared-access.js';
 import { SharedLeases } from './shared-leases.js';
 import { checkForTakeover, copyOptions } from './shared-options.js';
 

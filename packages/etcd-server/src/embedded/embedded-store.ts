@@ -34,19 +34,19 @@ import {
 } from '@synod/node/internal';
 import { loadCode } from '@synod/node/internal/tasks';
 import type { EmbeddedStore, EmbedOptions, ServeOptions, SharedStore } from '../embed-types.js';
+import type { ClientPort, ClientPortOptions } from '../host/client-port.js';
+import { type DirectStore, directChannel } from '../host/direct-channel.js';
+import { loadClientPort } from '../host/load-client-port.js';
+import { ProcessLeases } from '../host/process-leases.js';
+import type { SharedPort } from '../host/shared-port.js';
+import { StoreHost } from '../host/store-host.js';
 import type { PortTls } from '../http/client-access.js';
 import { parseTokens } from '../http/token-option.js';
-import { countCalls } from './call-traffic.js';
-import type { ClientPort, ClientPortOptions } from './client-port.js';
+import { countCalls } from '../observing/call-traffic.js';
+import { StoreObserver } from '../observing/store-observer.js';
 import { ClosingTogether } from './closing-together.js';
-import { type DirectStore, directChannel } from './direct-channel.js';
-import { loadClientPort } from './load-client-port.js';
-import { ProcessLeases } from './process-leases.js';
 import { revokeOfEnded } from './shared-leases.js';
-import type { SharedPort } from './shared-port.js';
 import { type SharedTurn, shareStore } from './shared-store.js';
-import { StoreHost } from './store-host.js';
-import { StoreObserver } from './store-observer.js';
 
 export { KvStateMachine } from '../kv/index.js';
 export { loadClientPort };
@@ -93,7 +93,7 @@ export async function openEmbeddedStore(options: EmbedOptions, signal?: AbortSig
 /** Implements `embedShared`, with which the processes of one machine share one node. */
 export async function openSharedStore(options: EmbedOptions, signal?: AbortSignal): Promise<SharedStore> {
   const settings = settingsOf(options);
-  const { SharedPort: Port } = await loadCode('the shared port', () => import('./shared-port.js'));
+  const { SharedPort: Port } = await loadCode('the shared port', () => import('../host/shared-port.js'));
   return await shareStore(
     options,
     settings,

@@ -5,9 +5,9 @@ import { memoryPlatform } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
 import { formatMetrics } from '@synod/telemetry';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { StoreHost } from '../host/store-host.js';
 import { encodeTransaction } from '../kv/index.js';
 import { JobMonitor } from './job-monitor.js';
-import { StoreHost } from './store-host.js';
 
 const patience = { timeout: 20_000 };
 

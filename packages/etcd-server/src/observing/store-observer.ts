@@ -29,15 +29,15 @@ import type { KvStateMachine } from '../kv/index.js';
 import type { NamedMember } from '../members/cluster-members.js';
 import { MemberNames, namesFile, namesNote } from '../members/member-names.js';
 import { frozenMessage, isFrozen } from '../replication/replicated-kv.js';
+import { describeCommand } from '../rest/command-summary.js';
+import { readJobs } from '../rest/job-queries.js';
 import { browsingRoutes, keyRoutes } from '../rest/key-routes.js';
+import { callOf } from '../rest/root-login.js';
 import { inSlices } from '../slices.js';
 import type { ClientProtocols } from '../wire/client-protocols.js';
 import { appliedFiles } from './applied-files.js';
 import { CallMetrics } from './call-traffic.js';
-import { describeCommand } from './command-summary.js';
 import { JobMonitor, scheduleRecords } from './job-monitor.js';
-import { readJobs } from './job-queries.js';
-import { callOf } from './root-login.js';
 
 /** What the observer reads of the client port. */
 interface ObservedPort {
