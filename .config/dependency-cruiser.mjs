@@ -59,13 +59,33 @@ const coreLayers = [
   'recording/',
   '(index|toolkit).ts',
 ];
+/** Folders and files of `packages/etcd-server/src`, lowest first. */
+const etcdServerLayers = [
+  '(errors|settings|slices).ts',
+  'wire/',
+  'http/',
+  'kv/',
+  'replication/',
+  'auth/',
+  'members/',
+  'snapshot/',
+  'watch/',
+  'services/',
+  'etcd-server.ts',
+  'rest/',
+  'observing/',
+  'host/',
+  'embed-types.ts',
+  'embedded/',
+  '(embed|start-etcd|command|main|index|internal).ts',
+];
 const inSource = (name, places) => `^packages/${name}/src/(${places.join('|')})`;
 const inNode = (places) => inSource('node', places);
 const importsDownwards = (name, layers) =>
   layers.map((layer, position) => ({
     name: `${name}-imports-downwards`,
     severity: 'error',
-    comment: `A file of packages/${name}/src imports only from its own place in ${name}Layers, and from those before it.`,
+    comment: `A file of packages/${name}/src imports only from its own place in the package's list of layers, and from those before it.`,
     from: { path: inSource(name, [layer]), pathNot: tests },
     to: { path: `^packages/${name}/src/`, pathNot: inSource(name, layers.slice(0, position + 1)) },
   }));
@@ -134,6 +154,7 @@ export default {
       },
     })),
     ...importsDownwards('core', coreLayers),
+    ...importsDownwards('etcd-server', etcdServerLayers),
     ...importsDownwards('node', nodeLayers),
     {
       name: 'node-parts-do-not-know-the-loop',

@@ -2,6 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { setImmediate } from 'node:timers/promises';
 import type { Download } from '@synod/telemetry';
+import { hidesCutBody } from '../wire/cut-body.js';
 import type { HttpRequest } from './http-request.js';
 import { RestError } from './rest-errors.js';
 import type { HttpHandler } from './routes.js';
@@ -62,11 +63,6 @@ export function checkDownloadVersion(request: IncomingMessage): void {
   if (!hidesCutBody(request)) return;
   const message = `the request uses HTTP/${request.httpVersion}, with which a cut download would look complete: use HTTP/1.1, in a proxy too (nginx: proxy_http_version 1.1)`;
   throw new RestError({ code: 'HTTP_VERSION_REFUSED', message });
-}
-
-/** Whether a response of unknown length to this request would look complete if its connection closed early. */
-export function hidesCutBody({ method, httpVersion }: IncomingMessage): boolean {
-  return method !== 'HEAD' && Number(httpVersion) < 1.1;
 }
 
 /** Waits until the client has read some data. A client that reads nothing for too long is disconnected. */
