@@ -3,8 +3,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
 
 /**
- * Expects `markdown` between the lines `<!-- generated NAME -->` and `<!-- end generated -->` of a page in `docs/guide`.
- * With `vitest -u`, writes it there.
+ * Expects `markdown` between the lines `<!-- generated NAME -->` and `<!-- end generated -->` of a page, whose path is
+ * relative to `docs/guide`. With `vitest -u`, writes it there.
  */
 export function expectGeneratedPart(guide: string, name: string, markdown: string): void {
   const file = new URL(`../docs/guide/${guide}`, import.meta.url);

@@ -40,7 +40,7 @@ function siteUrl(name, target) {
   const file = target.replace(/\/(README\.md)?$/, '');
   // On the site, the guides are in the sidebar, so the link to the documentation leads to the API reference.
   if (file === 'docs/guide') return apiUrl(name);
-  const guide = /^docs\/(guide\/[\w-]+)\.md$/.exec(file);
+  const guide = /^docs\/((?:guide|contributing)\/[\w-]+)\.md$/.exec(file);
   if (guide !== null) return `/${guide[1]}`;
   const page = [...packageDirectories].find(([, directory]) => directory === file);
   if (page !== undefined) return `/packages/${page[0]}`;

@@ -21,7 +21,7 @@ export function translateLinks(markdown) {
 /** A plugin of markdown-it for "Why Synod is safe". It wraps each premise's links, which follow a line break, for theme/premises.css. */
 export function wrapPremiseLinks(markdown) {
   markdown.core.ruler.push('wrap-premise-links', ({ tokens, env, Token }) => {
-    if (env.relativePath !== 'guide/why-synod-is-safe.md') return;
+    if (env.relativePath !== 'contributing/why-synod-is-safe.md') return;
     const html = (content) => Object.assign(new Token('html_inline', '', 0), { content });
     for (const { children } of tokens) {
       const lineBreak = children?.findLastIndex(({ type }) => type === 'hardbreak') ?? -1;

@@ -35,7 +35,7 @@ export const search = {
         if (term.startsWith('=')) return 5;
         if (id.includes('/api/')) return /[a-z][A-Z]/.test(title) ? 0.7 : 0.2;
         // Overviews and pages for contributors mention many subjects in passing.
-        if (/\/(guide\/(decisions|how-synod-is-tested|where-to-change-what))?#/.test(id)) return 0.5;
+        if (/\/(contributing\/[\w-]+)?#/.test(id)) return 0.5;
         // Many packages have a section "Install", but this one applies to all.
         if (id.endsWith('/getting-started#install-a-package')) return 1.5;
         // This long section begins with the guarantee on crashes and power cuts.

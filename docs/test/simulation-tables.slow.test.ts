@@ -7,6 +7,7 @@ import { expectedSituations, faultKinds } from '@synod/testing/simulation';
 import { expect, it } from 'vitest';
 import { expectGeneratedPart } from '../../.config/generated-part.js';
 
+const page = '../contributing/how-synod-is-tested.md';
 const folder = new URL('../../packages/testing/src/simulation/', import.meta.url);
 const sources = readdirSync(folder, { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.ts') && !name.endsWith('.test.ts'))
@@ -36,11 +37,7 @@ it('the table of faults contains all kinds with their comments', () => {
     const [comment, fields] = members.get(kind) ?? ['', ''];
     return `| \`${kind}\` | ${comment} | ${fields} |`;
   });
-  expectGeneratedPart(
-    'how-synod-is-tested.md',
-    'faults',
-    table(['fault', 'what happens', 'parameters'], rows),
-  );
+  expectGeneratedPart(page, 'faults', table(['fault', 'what happens', 'parameters'], rows));
 });
 
 it('the table of rules contains all invariants', () => {
@@ -50,12 +47,12 @@ it('the table of rules contains all invariants', () => {
   expect(rules.length).toBeGreaterThan(10);
   expect(rules.length).toBe([...union.matchAll(/\|\s*'/g)].length);
   const rows = rules.map(([, comment = '', name = '']) => `| ${name} | ${sentence(comment)} |`);
-  expectGeneratedPart('how-synod-is-tested.md', 'rules', table(['rule', 'meaning'], rows));
+  expectGeneratedPart(page, 'rules', table(['rule', 'meaning'], rows));
 });
 
 it('the list of situations is complete', () => {
   expect(new Set(expectedSituations).size).toBe(expectedSituations.length);
-  expectGeneratedPart('how-synod-is-tested.md', 'situations', expectedSituations.join(' · '));
+  expectGeneratedPart(page, 'situations', expectedSituations.join(' · '));
 });
 
 function sentence(comment: string): string {

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 
 const root = new URL('../../', import.meta.url);
-const guide = readFileSync(new URL('docs/guide/where-to-change-what.md', root), 'utf8');
+const guide = readFileSync(new URL('docs/contributing/where-to-change-what.md', root), 'utf8');
 
 it('every file and folder that the guide names exists', () => {
   const paths = [...guide.matchAll(/`((?:apps|packages)\/[^`]+)`/g)].map(([, path = '']) => path);

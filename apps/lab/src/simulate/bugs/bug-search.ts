@@ -115,7 +115,7 @@ export function pageIntroduction(
   return `# Planted bugs: ${title}
 
 Each row is a known bug that was put into the ${runtime || node || apps || deploys ? 'code' : 'engine'} to test whether the simulator finds it. *Seeds* is the number of
-seeds that were tried, starting at 1, until the bug violated a [rule](../../../../../docs/guide/how-synod-is-tested.md#rules). A violation counts only if
+seeds that were tried, starting at 1, until the bug violated a [rule](../../../../../docs/contributing/how-synod-is-tested.md#rules). A violation counts only if
 it disappears when the same seed is run without the bug. For a few bugs, the runs have only the kinds of faults that reveal them, or short-lived leaders. The last
 column gives the size of the smallest run found that still shows the bug.
 
