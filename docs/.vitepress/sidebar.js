@@ -7,13 +7,14 @@ import { addressOf } from './links.js';
 export const page = (text, link) => ({ text, link });
 
 const list = readFileSync(new URL('../guide/README.md', import.meta.url), 'utf8');
-const sections = list.split(/^## /m).slice(1).map(sectionOf);
 
 /** The sections of the sidebar. */
-export const sidebar = [
-  ...sections,
-  { text: 'Reference', items: [page('API reference', '/api/'), group('Other packages', otherPackages())] },
-];
+export const sidebar = list.split(/^## /m).slice(1).map(sectionOf);
+
+// These pages are not files of the repository, or are not in its list.
+sidebar
+  .find(({ text }) => text === 'Reference')
+  .items.push(page('API reference', '/api/'), group('Other packages', otherPackages()));
 
 function sectionOf(markdown) {
   const [heading, ...items] = markdown.split(/^- /m);
@@ -23,7 +24,7 @@ function sectionOf(markdown) {
 /** An item is a link, or a group of the links below it. The group of a package also has its README and its API. */
 function itemOf(markdown) {
   const [first, ...below] = markdown.split(/^ +- /m).map(entryOf);
-  if (below.length === 0) return first;
+  if (below.length === 0 && !first.text.startsWith('@synod/')) return first;
   if (first.link === undefined) return group(first.text, below);
   const name = first.link.replace('/packages/', '');
   return group(first.text, [page('Overview', first.link), ...below, page('API', apiUrl(name))]);

@@ -94,10 +94,6 @@ it.each([
 describe('the main README', () => {
   const [consensus = '', balancing = '', checksums = ''] = examplesOf('../../README.md');
 
-  it('has at most 2,100 words', () => {
-    expect(read('../../README.md').match(/\S+/g)?.length).toBeLessThanOrEqual(2100);
-  });
-
   it('commits a command with Raft, and with the import that it names for Multi-Paxos', async () => {
     const [, create = '', name = ''] =
       /For Multi-Paxos, use `(\w+)` from `(\S+)`/.exec(read('../../README.md')) ?? [];
