@@ -1,7 +1,8 @@
 /** Counters of a transport. */
 import type { HelloRefusalCode, Lane, NodeId } from '@synod/core';
 import { helloRefusalCodes } from '@synod/core/toolkit';
-import type { DropReason, RejectReason } from './events.js';
+import type { DropReason } from './events.js';
+import type { RejectReason } from './sockets/events.js';
 
 /** Counters since the transport was created, and its current state. */
 export interface TransportStats {

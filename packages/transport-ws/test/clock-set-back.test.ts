@@ -2,9 +2,9 @@
 import { ManualClock } from '@synod/core/memory';
 import { expect, it, vi } from 'vitest';
 import { SendWindow } from '../src/connection/send-window.js';
-import { ThrottledCounts } from '../src/events.js';
 import { startHeartbeat } from '../src/heartbeat.js';
 import { TokenBucket } from '../src/listener/listener-limits.js';
+import { ThrottledCounts } from '../src/sockets/events.js';
 
 const hourMs = 3_600_000;
 

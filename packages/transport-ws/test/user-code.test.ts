@@ -9,8 +9,8 @@ import { inspect } from 'node:util';
 import type { TransportHandler } from '@synod/core';
 import { eventually } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { ThrottledCounts } from '../src/events.js';
 import { CallRefusedError, type WebSocketTransportOptions } from '../src/index.js';
+import { ThrottledCounts } from '../src/sockets/events.js';
 import { bytesOf, CallRecorder, closeNodes, failureOf, startNode, startPair, urlOf } from './test-node.js';
 
 afterEach(closeNodes);

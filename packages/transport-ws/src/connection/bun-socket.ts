@@ -5,9 +5,6 @@
 import type { WebSocket } from 'ws';
 import type { PeerSocket } from './peer-socket.js';
 
-/** Whether this process runs on Bun. */
-export const isBun = 'bun' in process.versions;
-
 /** Makes a WebSocket of Bun behave as the transport expects. */
 export function adaptBunSocket(socket: WebSocket): PeerSocket {
   const on = socket.on.bind(socket);

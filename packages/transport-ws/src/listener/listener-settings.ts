@@ -1,12 +1,16 @@
 /** The settings of a listener. Public declarations reach this file, so it names no type of `ws`: users lack those. */
+
+import type { Clock } from '@synod/core';
 import type { CallbackGuard } from '@synod/core/toolkit';
-import type { TransportSettings } from '../options.js';
+import type { HttpHandler, InputPacing, ListenSettings } from '../sockets/listen-options.js';
 import type { HandshakeRateLimits } from './listener-limits.js';
 
 /** What a listener needs, for the mesh or for a server of clients. */
-export interface ListenerSettings
-  extends Pick<TransportSettings, 'listen' | 'clock'>,
-    Partial<Pick<TransportSettings, 'onRequest' | 'pacing'>> {
+export interface ListenerSettings {
+  readonly listen: ListenSettings;
+  readonly clock: Clock;
+  readonly onRequest?: HttpHandler | undefined;
+  readonly pacing?: InputPacing | undefined;
   readonly limits: HandshakeRateLimits & { readonly handshakeTimeoutMs: number };
   readonly guard: CallbackGuard;
   /** The origins of the web pages that may connect. */
