@@ -7,8 +7,8 @@ export default library({
     client: 'src/client.ts',
     portable: 'src/portable.ts',
     // The user's runtime or bundler chooses one of these two, through `imports` in package.json.
-    'browser-platform': 'src/client/browser-platform.ts',
-    'node-platform': 'src/client/node-platform.ts',
+    'browser-platform': 'src/clients/client/browser-platform.ts',
+    'node-platform': 'src/clients/client/node-platform.ts',
   },
   external: ['#client-platform'],
 });

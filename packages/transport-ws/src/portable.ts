@@ -5,16 +5,16 @@
  */
 import type { Defer, NodeId } from '@synod/core';
 import { parseFunctions, parseKnown } from '@synod/core/toolkit';
-import type { PeerSocket } from './connection/peer-socket.js';
-import { parseOptions, portableOptionNames, type WebSocketTransportOptions } from './options.js';
-import type { WebSocketTransport } from './transport-contract.js';
-import { SocketTransport } from './websocket-transport.js';
+import type { PeerSocket } from './mesh/connection/peer-socket.js';
+import { parseOptions, portableOptionNames, type WebSocketTransportOptions } from './mesh/options.js';
+import { SocketTransport } from './mesh/socket-transport.js';
+import type { WebSocketTransport } from './mesh/transport-contract.js';
 
 export { CallRefusedError } from '@synod/core';
 export { CallFailedError, ExchangeError } from './calls/exchange-error.js';
 export { typedCalls } from './calls/typed-calls.js';
 export { withSchema } from './calls/typed-handlers.js';
-export type { PeerSocket, PeerSocketEvents } from './connection/peer-socket.js';
+export type { PeerSocket, PeerSocketEvents } from './mesh/connection/peer-socket.js';
 
 /** Opens and accepts the sockets of one node. */
 export interface SocketProvider {

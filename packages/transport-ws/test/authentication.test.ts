@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { deferred } from '@synod/core/toolkit';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { sealHello, sealProof, sealWelcome } from '../src/handshake/handshake-frames.js';
-import { parseTokens, TokenProof } from '../src/handshake/token-proof.js';
+import { sealHello, sealProof, sealWelcome } from '../src/mesh/handshake/handshake-frames.js';
+import { parseTokens, TokenProof } from '../src/mesh/handshake/token-proof.js';
 import { helloOfA, linkSettings, listenAsRawPeer, RawPeer } from './raw-peer.js';
 import { bytesOf, closeNodes, startNode, untilUp, urlOf } from './test-node.js';
 

@@ -1,10 +1,10 @@
 /** Fake timers set the clock back to 0 in a process that has run for an hour. */
 import { ManualClock } from '@synod/core/memory';
 import { expect, it, vi } from 'vitest';
-import { SendWindow } from '../src/connection/send-window.js';
-import { startHeartbeat } from '../src/heartbeat.js';
-import { TokenBucket } from '../src/listener/listener-limits.js';
+import { SendWindow } from '../src/mesh/connection/send-window.js';
 import { ThrottledCounts } from '../src/sockets/events.js';
+import { startHeartbeat } from '../src/sockets/heartbeat.js';
+import { TokenBucket } from '../src/sockets/listener/listener-limits.js';
 
 const hourMs = 3_600_000;
 

@@ -4,9 +4,9 @@ import { ManualClock } from '@synod/core/memory';
 import { deferred } from '@synod/core/toolkit';
 import { FaultProxy, reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { platformClock } from '../src/callbacks.js';
-import { sealHello } from '../src/handshake/handshake-frames.js';
 import { createWebSocketTransport, TransportListenError } from '../src/index.js';
+import { sealHello } from '../src/mesh/handshake/handshake-frames.js';
+import { platformClock } from '../src/sockets/callbacks.js';
 import { helloOfA, RawPeer } from './raw-peer.js';
 import {
   bytesOf,

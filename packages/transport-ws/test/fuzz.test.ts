@@ -6,10 +6,10 @@ import { ByteWriter, DecodeError, Random } from '@synod/core';
 import { sealFrame } from '@synod/integrity';
 import { describe, expect, it } from 'vitest';
 import { readItem } from '../src/calls/exchange-items.js';
-import { BatchReader } from '../src/connection/batch.js';
-import { Handshake } from '../src/handshake/handshake.js';
-import { sealHello, sealProof, sealRefusal, sealWelcome } from '../src/handshake/handshake-frames.js';
-import { parseTokens, TokenProof } from '../src/handshake/token-proof.js';
+import { BatchReader } from '../src/mesh/connection/batch.js';
+import { Handshake } from '../src/mesh/handshake/handshake.js';
+import { sealHello, sealProof, sealRefusal, sealWelcome } from '../src/mesh/handshake/handshake-frames.js';
+import { parseTokens, TokenProof } from '../src/mesh/handshake/token-proof.js';
 import { helloOfA, linkSettings } from './raw-peer.js';
 
 const inputs = Number(process.env.SYNOD_FUZZ_INPUTS ?? 4_000);

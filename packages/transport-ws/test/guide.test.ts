@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { defaultClientLimits } from '../src/client.js';
 import { defaultServerLimits, defaultTransportLimits } from '../src/index.js';
-import { defaultHandshakeRateLimits } from '../src/listener/listener-limits.js';
+import { defaultHandshakeRateLimits } from '../src/sockets/listener/listener-limits.js';
 
 it('the guide lists every limit with its default', () => {
   const guide = readFileSync(new URL('../../../docs/guide/transport.md', import.meta.url), 'utf8');

@@ -32,5 +32,5 @@ it('the entry point portable loads no module of Node.js, and uses none of its gl
       if (path.startsWith('.')) files.add(join(dirname(file), path.replace(/js$/, 'ts')));
       else expect(path, file).toMatch(/^@synod\/(core|core\/toolkit|integrity)$/);
   }
-  expect(files).toContain(join(source, 'connection/peer-link.ts'));
+  expect(files).toContain(join(source, 'mesh/connection/peer-link.ts'));
 });

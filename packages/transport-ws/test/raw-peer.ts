@@ -9,7 +9,7 @@ import {
   openHandshakeFrame,
   sealHello,
   sealWelcome,
-} from '../src/handshake/handshake-frames.js';
+} from '../src/mesh/handshake/handshake-frames.js';
 import { incarnationOf } from './test-node.js';
 
 /** What a raw peer announces in its welcome. The other side's own settings are stricter, and so they apply. */

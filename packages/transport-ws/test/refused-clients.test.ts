@@ -6,8 +6,8 @@ import { ManualClock } from '@synod/core/memory';
 import { sealFrame } from '@synod/integrity';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { Handshake } from '../src/handshake/handshake.js';
-import { sealHello, sealRefusal, sealWelcome } from '../src/handshake/handshake-frames.js';
+import { Handshake } from '../src/mesh/handshake/handshake.js';
+import { sealHello, sealRefusal, sealWelcome } from '../src/mesh/handshake/handshake-frames.js';
 import { helloOfA, linkSettings, RawPeer } from './raw-peer.js';
 import { closeNodes, portOf, startNode, type TestNode, urlOf } from './test-node.js';
 

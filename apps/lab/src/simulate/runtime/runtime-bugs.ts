@@ -203,17 +203,17 @@ const bugs: readonly PlantedBug[] = [
   }),
   ...storageBugs,
   inTransport('admission-ignored', 'accepts a peer that the runtime has refused', {
-    file: 'transport-ws/handshake/handshake.ts',
+    file: 'transport-ws/mesh/handshake/handshake.ts',
     from: 'decide(refusal: HelloRefusal | undefined): HandshakeStep {',
     to: 'decide(refusal: HelloRefusal | undefined): HandshakeStep { refusal = undefined;',
   }),
   inTransport('no-reconnect', 'does not reconnect after an established connection was lost', {
-    file: 'transport-ws/websocket-transport.ts',
+    file: 'transport-ws/mesh/socket-transport.ts',
     from: 'handler.onPeerDown(link.peer, reason, code);',
     to: 'handler.onPeerDown(link.peer, reason, code); return;',
   }),
   inTransport('frame-too-long', 'adds a payload to a frame that has no space for it', {
-    file: 'transport-ws/connection/lane-queue.ts',
+    file: 'transport-ws/mesh/connection/lane-queue.ts',
     from: 'open.length + itemBytes <= this.#frameBytesMax;',
     to: 'open.length <= this.#frameBytesMax;',
   }),
@@ -221,23 +221,23 @@ const bugs: readonly PlantedBug[] = [
     'checksum-ignored',
     'delivers the payloads of a damaged frame',
     {
-      file: 'transport-ws/connection/batch.ts',
+      file: 'transport-ws/mesh/connection/batch.ts',
       from: 'const opened = openFrame(bytes, 0, { frameBytesMax });',
       to: 'const opened = { payload: bytes.subarray(frameOverheadBytes), end: bytes.length };',
     },
     {
-      file: 'transport-ws/connection/batch.ts',
+      file: 'transport-ws/mesh/connection/batch.ts',
       from: 'import { openFrame }',
       to: 'import { frameOverheadBytes }',
     },
   ),
   inTransport('damage-ends-process', 'lets the error about a damaged frame end the process', {
-    file: 'transport-ws/connection/connection.ts',
+    file: 'transport-ws/mesh/connection/connection.ts',
     from: 'if (!(error instanceof DecodeError)) throw error;',
     to: 'throw error;',
   }),
   inTransport('closed-socket-kept', 'waits in close() for sockets that are already closed', {
-    file: 'transport-ws/websocket-transport.ts',
+    file: 'transport-ws/mesh/socket-transport.ts',
     from: 'this.#connections.delete(connection);',
     to: 'if (this.#draining) this.#connections.delete(connection);',
   }),

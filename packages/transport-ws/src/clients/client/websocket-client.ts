@@ -1,0 +1,190 @@
+/** A client: connects to one server, and connects again whenever the connection ends. */
+
+import { InvalidArgumentError, SynodError } from '@synod/core';
+import { type Deferred, deferred } from '@synod/core/toolkit';
+import { platform } from '#client-platform';
+import type { CallClient, CallPort } from '../../calls/call-port.js';
+import type { Exchange } from '../../calls/exchange.js';
+import { definiteFailure, ExchangeError, indefiniteFailure } from '../../calls/exchange-error.js';
+import type { Failure } from '../../calls/exchange-items.js';
+import { BatchLink } from '../link/batch-link.js';
+import { type DrainOptions, drain, parseDrainMs } from '../link/graceful-close.js';
+import { type ClientSettings, parseClientOptions, type WebSocketClientOptions } from './client-options.js';
+import { connect } from './server-connection.js';
+
+/** A client of a `createWebSocketServer`. Pass it to `typedCalls` to make and answer calls. */
+export interface WebSocketClient extends CallClient {
+  /** The id that the server has given this client; `undefined` while it is not connected. */
+  readonly id: string | undefined;
+  /**
+   * Connects, and resolves once the server has accepted the client. While the server cannot be reached, the client keeps
+   * trying. Calls need not wait for this promise: they wait for a connection until their deadline.
+   *
+   * @throws SynodError with the code `REFUSED` if the server refuses the client, `NOT_CONNECTED` if the attempt fails and
+   * `reconnect` is `false`, or `CLOSED`. After the first two, `start` may be called again.
+   */
+  start(): Promise<void>;
+  /** Waits for open calls and streams, and closes the connection for good. */
+  close(options?: DrainOptions): Promise<void>;
+}
+
+/**
+ * Creates a client, for Node.js or a browser. It does not connect before `start`.
+ *
+ * @throws InvalidArgumentError that names the first invalid or unknown option.
+ *
+ * @example
+ * ```ts
+ * import { createWebSocketClient, typedCalls } from '@synod/transport-ws/client';
+ *
+ * declare const methods: { greet(name: string): string }; // the server's methods, usually from `import type`
+ *
+ * const client = createWebSocketClient({ url: 'wss://example.com/calls', credentials: 'a token' });
+ * const call = typedCalls<typeof methods>(client);
+ * await client.start();
+ * await call('greet', 'Ada');
+ * ```
+ */
+export function createWebSocketClient(options: WebSocketClientOptions): WebSocketClient {
+  return new Client(parseClientOptions(options));
+}
+
+/** The backoff starts anew only after a connection that has lasted this long. */
+const stableMs = 5000;
+
+class Client implements WebSocketClient {
+  id: string | undefined;
+  readonly '~calls': CallPort<'client'>;
+  readonly #settings: ClientSettings;
+  /** The link of the connection that is up. */
+  #link: BatchLink | undefined;
+  /** The link of the next connection, on which calls wait. */
+  #nextLink: BatchLink;
+  /** The result of `start`; `undefined` unless the client is running. */
+  #started: Deferred<void> | undefined;
+  /** Why the client has stopped. */
+  #failure: Failure | undefined;
+  /** The function that ends each connection or attempt. Earlier connections stay while their servers drain. */
+  readonly #connections = new Map<BatchLink, (reason: string) => void>();
+  /** Aborted when the client stops. Followed streams end then, and do not return after another `start`. */
+  #running = new AbortController();
+  #cancelRetry: (() => void) | undefined;
+  #closing: Promise<void> | undefined;
+
+  constructor(settings: ClientSettings) {
+    this.#settings = settings;
+    this.#nextLink = this.#newLink();
+    this['~calls'] = {
+      role: 'client',
+      settings,
+      running: () => this.#running.signal,
+      exchangeWith: (_, method) => this.#exchangeFor(method),
+    };
+  }
+
+  async start(): Promise<void> {
+    if (this.#closing !== undefined)
+      throw new InvalidArgumentError('the client is closed: create another one');
+    if (this.#started === undefined) {
+      this.#started = deferred();
+      if (this.#failure !== undefined) this.#running = new AbortController();
+      this.#failure = undefined;
+      this.#connect();
+    }
+    await this.#started.promise;
+  }
+
+  async close(options: DrainOptions = {}): Promise<void> {
+    const drainMs = parseDrainMs(options);
+    this.#closing ??= this.#shutDown(drainMs);
+    await this.#closing;
+  }
+
+  async #shutDown(drainMs: number): Promise<void> {
+    const reason = 'the client is closed';
+    this.#stop(definiteFailure('CLOSED', reason));
+    this.#cancelRetry?.();
+    const close = async ([link, end]: [BatchLink, (reason: string) => void]): Promise<void> => {
+      if (!link.isEnded) await drain(link, drainMs);
+      end(reason);
+    };
+    await Promise.all([...this.#connections].map(close));
+  }
+
+  #newLink(): BatchLink {
+    return new BatchLink('server', undefined, this.#settings, platform);
+  }
+
+  #exchangeFor(method: string): Exchange {
+    if (this.#failure !== undefined) throw new ExchangeError('server', method, this.#failure);
+    return (this.#link ?? this.#nextLink).exchange;
+  }
+
+  #connect(): void {
+    const { clock, backoff, callbacks } = this.#settings;
+    const link = this.#nextLink;
+    let upMs: number | undefined;
+    let isLeft = false;
+    const leave = (reason: string, isRefused: boolean): void => {
+      if (isLeft) return;
+      isLeft = true;
+      if (upMs !== undefined && clock.now() - upMs > stableMs) backoff?.reset();
+      this.#onLeft(reason, isRefused);
+    };
+    const end = connect(this.#settings, link, {
+      onUp: (id) => {
+        upMs = clock.now();
+        this.id = id;
+        this.#link = link;
+        this.#nextLink = this.#newLink();
+        this.#started?.resolve();
+        callbacks.onEvent({ type: 'up', id });
+      },
+      // Open calls may end on this connection, but new ones need not wait for that.
+      onDraining: () => leave('the server is shutting down, or the credentials expire', false),
+      onEnded: (reason, isRefused) => {
+        this.#connections.delete(link);
+        leave(reason, isRefused);
+        if (upMs !== undefined) link.end(indefiniteFailure(this.#isClosed ? 'CLOSED' : 'PEER_LOST', reason));
+      },
+    });
+    this.#connections.set(link, end);
+  }
+
+  get #isClosed(): boolean {
+    return this.#failure?.code === 'CLOSED';
+  }
+
+  /** Retries or stops, because the newest connection or attempt is of no further use. */
+  #onLeft(reason: string, isRefused: boolean): void {
+    const { backoff, clock, callbacks } = this.#settings;
+    const wasUp = this.#link !== undefined;
+    const isClosed = this.#isClosed;
+    const delayMs = isClosed || isRefused ? undefined : backoff?.afterFailure();
+    this.id = undefined;
+    this.#link = undefined;
+    // The state is complete before any of the user's code runs, which may call `start` or `close`.
+    if (delayMs !== undefined) this.#cancelRetry = clock.after(delayMs, () => this.#connect());
+    else if (!isClosed)
+      this.#stop({
+        code: isRefused ? 'REFUSED' : 'NOT_CONNECTED',
+        message: reason,
+        effect: 'none',
+        retryable: !isRefused,
+      });
+    if (wasUp) callbacks.onEvent({ type: 'down', reason });
+    if (isRefused) callbacks.onEvent({ type: 'refused', reason });
+    if (delayMs !== undefined) callbacks.onEvent({ type: 'retrying', reason, delayMs });
+  }
+
+  /** Fails `start`, the calls that wait for a connection, and later calls. */
+  #stop(failure: Failure): void {
+    const waiting = this.#nextLink;
+    this.#failure = failure;
+    this.#nextLink = this.#newLink();
+    this.#started?.reject(new SynodError(failure));
+    this.#started = undefined;
+    this.#running.abort(failure);
+    waiting.end(failure);
+  }
+}

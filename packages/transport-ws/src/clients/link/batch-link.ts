@@ -1,0 +1,212 @@
+/**
+ * Carries the items of calls between a client and a server. A WebSocket message is a batch of items, each with a u8 tag,
+ * a varint length and a body. A message of more than {@link batchBytesMax} has only one item. A server sends such
+ * a message to a browser in pieces, because a page sees nothing of an unfinished one. Unlike the mesh, this link has
+ * no lanes, checksums or send window, and holds no buffer while it is idle.
+ */
+import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
+import { type Deferred, deferred } from '@synod/core/toolkit';
+import { Exchange } from '../../calls/exchange.js';
+import { type ExchangeItem, type Failure, itemTag, writeItemHead } from '../../calls/exchange-items.js';
+import type { ExchangeLink, PushResult } from '../../calls/exchange-link.js';
+import type { ExchangeSettings } from '../../calls/exchange-settings.js';
+import { payloadBytes, writePayload } from '../../calls/payload.js';
+import type { LinkLimits } from './link-handshake.js';
+
+/** The functions that differ between Node.js and browsers. */
+export interface LinkPlatform {
+  /** Returns memory for a message. It need not be filled with zeros. */
+  allocate(length: number): Uint8Array;
+  /** Takes back the memory of a message that has been written. */
+  release?(message: Uint8Array): void;
+  /** Calls a function once the code that is running has had the chance to queue more items. */
+  afterTurn(callback: () => void): void;
+}
+
+/** The open socket of a link. */
+export interface LinkSocket {
+  /** Sends a message, and calls `onWritten` later, when it no longer waits in this process. */
+  send(message: Uint8Array, onWritten: () => void): void;
+  /** Returns whether there is memory for a payload. */
+  admits?(bytes: number): boolean;
+  /** Called for each item that finds the send queue full. A forced item is queued all the same. */
+  onFull?(forcedBytes: number): void;
+}
+
+/** Maximum size of a message with several items. */
+export const batchBytesMax = 64 * 1024;
+/** At this size the send queue is full. The item that fills it may have any size. */
+const queueBytesMax = 1024 * 1024;
+/** The tag and the length of an item take at most this many bytes. */
+const prefixBytesMax = 6;
+
+const head = new ByteWriter();
+/** The writer of the last batch, for the next batch of any link. */
+let spareBatch: ByteWriter | undefined;
+
+/** One connection's link. Calls that are made before {@link open} wait for it. */
+export class BatchLink implements ExchangeLink {
+  readonly peer: string;
+  readonly identity: unknown;
+  /** The calls on this link. */
+  readonly exchange: Exchange;
+  /** Bytes that are queued here or in the socket. */
+  queuedBytes = 0;
+  isEnded = false;
+  /** The other end's limit. */
+  messageBytesMax = 0;
+  /** What handlers get as `connection`. */
+  connection: unknown;
+  readonly #platform: LinkPlatform;
+  #socket: LinkSocket | undefined;
+  /** The long item whose pieces are arriving. */
+  #partial: { readonly tag: number; readonly body: Uint8Array; filled: number } | undefined;
+  #batch: ByteWriter | undefined;
+  /** Whether the batch has several items. A single item is written straight into the memory of its message. */
+  #hasSeveral = false;
+  /** Number of messages that wait in the socket. */
+  #writes = 0;
+  #room: Deferred<boolean> | undefined;
+
+  constructor(peer: string, identity: unknown, settings: ExchangeSettings, platform: LinkPlatform) {
+    this.peer = peer;
+    this.identity = identity;
+    this.#platform = platform;
+    this.exchange = new Exchange(this, settings);
+  }
+
+  get isFull(): boolean {
+    return this.#socket === undefined || this.queuedBytes >= queueBytesMax;
+  }
+
+  /** Bytes that are queued here, and not in the socket yet. */
+  get batchedBytes(): number {
+    return this.#batch?.length ?? 0;
+  }
+
+  /** Starts to send, within the limits that the other end has announced. */
+  open(socket: LinkSocket, limits: LinkLimits): void {
+    this.#socket = socket;
+    this.messageBytesMax = limits.messageBytesMax;
+    this.exchange.outgoing.peerLimits = limits;
+    this.#announceRoom(true);
+  }
+
+  /**
+   * Handles a message.
+   *
+   * @param piecedBytesMax - Maximum length of an item that is continued in further messages.
+   * @throws DecodeError when it is damaged, or violates the protocol.
+   */
+  receive(message: Uint8Array, piecedBytesMax = 0): void {
+    const reader = new ByteReader(message);
+    while (reader.remaining > 0 && !this.isEnded) {
+      const partial = this.#partial;
+      if (partial === undefined) {
+        const tag = reader.u8();
+        const length = reader.varint();
+        if (length <= reader.remaining) this.exchange.receive(tag, reader.raw(length));
+        else if (length > piecedBytesMax) throw new DecodeError('an item is truncated');
+        else this.#partial = { tag, body: this.#platform.allocate(length), filled: 0 };
+        continue;
+      }
+      const piece = reader.raw(Math.min(reader.remaining, partial.body.length - partial.filled));
+      partial.body.set(piece, partial.filled);
+      partial.filled += piece.length;
+      if (partial.filled < partial.body.length) return;
+      this.#partial = undefined;
+      const { buffer, byteOffset, length } = partial.body;
+      this.exchange.receive(partial.tag, new Uint8Array(buffer, byteOffset, length));
+    }
+  }
+
+  admits(bytes: number): boolean {
+    return this.#socket?.admits?.(bytes) ?? true;
+  }
+
+  push(item: ExchangeItem, bound: 'bounded' | 'forced'): PushResult {
+    const socket = this.#socket;
+    if (socket === undefined) return 'lane-full';
+    head.clear();
+    const payload = writeItemHead(head, item);
+    const bodyBytes = head.length + payloadBytes(payload);
+    const bytes = bodyBytes + prefixBytesMax;
+    if (bytes > this.messageBytesMax) return 'too-large';
+    if (this.isFull) {
+      socket.onFull?.(bound === 'forced' ? bytes : 0);
+      if (bound === 'bounded') return 'lane-full';
+    }
+    const earlier = this.#batch;
+    const isAlone = bytes > batchBytesMax;
+    const fits =
+      earlier !== undefined && earlier.length + bytes <= Math.min(batchBytesMax, this.messageBytesMax);
+    let writer = fits ? earlier : new ByteWriter(this.#platform.allocate(bytes));
+    if (fits && !this.#hasSeveral) {
+      writer = spareBatch ?? new ByteWriter();
+      spareBatch = undefined;
+      writer.raw(earlier.view());
+      this.#batch = writer;
+      this.#hasSeveral = true;
+    }
+    const lengthBefore = writer.length;
+    writer.u8(itemTag[item.type]);
+    writer.varint(bodyBytes);
+    writer.raw(head.view());
+    writePayload(writer, payload);
+    this.queuedBytes += writer.length - lengthBefore;
+    if (!fits) {
+      this.#batch = isAlone ? undefined : writer;
+      if (earlier !== undefined) this.#sendBatch(earlier);
+      if (isAlone) this.#send(writer.view());
+      else if (this.#writes === 0) this.#platform.afterTurn(() => this.flush());
+    }
+    return 'queued';
+  }
+
+  room(): Promise<boolean> {
+    if (this.isEnded || !this.isFull) return Promise.resolve(!this.isEnded);
+    this.#room ??= deferred();
+    return this.#room.promise;
+  }
+
+  flush(): void {
+    const batch = this.#batch;
+    this.#batch = undefined;
+    if (batch !== undefined) this.#sendBatch(batch);
+  }
+
+  /** Drops what is queued, and fails all calls. */
+  end(failure: Failure): void {
+    this.isEnded = true;
+    this.#socket = undefined;
+    this.#batch = undefined;
+    this.exchange.end(failure);
+    this.#announceRoom(false);
+  }
+
+  #sendBatch(batch: ByteWriter): void {
+    if (!this.#hasSeveral) return this.#send(batch.view());
+    this.#hasSeveral = false;
+    const message = this.#platform.allocate(batch.length);
+    message.set(batch.view());
+    batch.clear();
+    spareBatch = batch;
+    this.#send(message);
+  }
+
+  #send(message: Uint8Array): void {
+    this.#writes++;
+    this.#socket?.send(message, () => {
+      this.queuedBytes -= message.length;
+      this.#platform.release?.(message);
+      // A batch grows while the socket is busy, because many short messages would take far more memory than their bytes.
+      if (--this.#writes === 0) this.flush();
+      if (!this.isFull) this.#announceRoom(true);
+    });
+  }
+
+  #announceRoom(hasRoom: boolean): void {
+    this.#room?.resolve(hasRoom);
+    this.#room = undefined;
+  }
+}

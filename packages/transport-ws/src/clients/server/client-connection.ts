@@ -1,0 +1,288 @@
+/** The server's end of one WebSocket, from the client's hello until the socket is closed. */
+import type { Socket } from 'node:net';
+import { ByteReader, DecodeError } from '@synod/core';
+import { describeThrown } from '@synod/core/toolkit';
+import type { WebSocket } from 'ws';
+import { draining, indefiniteFailure } from '../../calls/exchange-error.js';
+import { printable } from '../../calls/printable.js';
+import { type HeartbeatCallbacks, startHeartbeat } from '../../sockets/heartbeat.js';
+import type { RemoteEnd } from '../../sockets/listener/listener-contract.js';
+import { BatchLink, batchBytesMax, type LinkSocket } from '../link/batch-link.js';
+import { drain, parseDrainMs } from '../link/graceful-close.js';
+import {
+  closeCode,
+  type Hello,
+  type LinkLimits,
+  messageBytesMin,
+  readHello,
+  writeWelcome,
+} from '../link/link-handshake.js';
+import { nodeLinkPlatform, plainView } from '../link/node-link.js';
+import type { BufferBudget, BufferHolder } from './buffer-budget.js';
+import type { ClientIdentity, ServerSettings } from './server-options.js';
+
+/** The server, as its connections see it. */
+export interface ConnectionHost {
+  readonly settings: ServerSettings;
+  readonly budget: BufferBudget;
+  /** The connection has ended. Called once. */
+  onEnded(connection: ClientConnection, reason: string): void;
+  /** Its socket is closed. Called once, after `onEnded`. */
+  onClosed(connection: ClientConnection): void;
+}
+
+/** A close frame can hold a reason of this many bytes (RFC 6455 §5.5). */
+const closeReasonBytesMax = 123;
+
+/** Limit on the small answers, such as refusals, that are added to a full send queue. */
+const excessBytesMax = 1024 * 1024;
+
+/** Smaller payloads are always queued. */
+const smallBytes = 4096;
+/** A client gets a beat for this many bytes, which tells a browser that it can send more. */
+const receiptBytes = 512 * 1024;
+
+/** Estimated memory of a fragment or a read that `ws` keeps, without its bytes. */
+const pieceBytes = 400;
+/** Maximum number of such pieces before the welcome. */
+const helloPiecesMax = 128;
+
+/** A client is asked to reconnect this long before its credentials expire, so that its last calls arrive in time. */
+export const renewalMs = 1000;
+/** Timers do not follow the wall clock, so an expiry is compared with it at least this often. */
+const expiryCheckMs = 60_000;
+
+/** A connection of a client. */
+export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferHolder {
+  /** The client's address and port. */
+  readonly remote: string;
+  /** `undefined` until the client is admitted. */
+  link: BatchLink | undefined;
+  /** The `instance` of the client's hello. */
+  instance: string | undefined;
+  countedBytes = 0;
+  isEnded = false;
+  readonly #socket: WebSocket;
+  /** `undefined` on Bun, where only complete messages can be counted. */
+  readonly #tcp: Socket | undefined;
+  readonly #host: ConnectionHost;
+  #onHello: ((hello: Hello) => void) | undefined;
+  /** Bytes that have arrived, but are not part of a handled message. */
+  #partialBytes = 0;
+  #lastReadBytes = 0;
+  #frames = 0;
+  /** Bytes that were added to the send queue since it became full. */
+  #excessBytes = 0;
+  #stopHeartbeat: (() => void) | undefined;
+  #unconfirmedBytes = 0;
+  #needsPieces = false;
+  #expiryTimer: NodeJS.Timeout | undefined;
+  /** Whether the client was asked to reconnect, because its credentials expire. */
+  isExpiring = false;
+
+  /** @param onHello - Called with the client's first message. It leads to {@link admit} or {@link end}. */
+  constructor(socket: WebSocket, end: RemoteEnd, host: ConnectionHost, onHello: (hello: Hello) => void) {
+    this.remote = end.remote;
+    this.#socket = socket;
+    this.#tcp = end.tcp;
+    this.#host = host;
+    this.#onHello = onHello;
+    const onControlFrame = (data: Buffer): void => this.#countFrame(data.length);
+    this.#tcp?.prependListener('data', (chunk: Buffer) => this.#onRead(chunk.length));
+    this.#tcp?.on('data', () => this.#afterRead());
+    socket.on('message', (data: Buffer, isBinary) => this.#onMessage(data, isBinary));
+    socket.on('ping', onControlFrame).on('pong', onControlFrame);
+    socket.on('error', (error) => this.end(error.message, closeCode.damaged));
+    socket.on('close', (code) => {
+      this.end(code === closeCode.closing ? 'the client closed the connection' : 'the connection was lost');
+      this.#host.onClosed(this);
+    });
+  }
+
+  get heldBytes(): number {
+    if (this.link === undefined || this.isEnded) return 0;
+    const receivedBytes = this.#partialBytes + piecesOf(this.#socket) * pieceBytes;
+    return (
+      receivedBytes + this.link.batchedBytes + this.#socket.bufferedAmount + this.link.exchange.heldBytes
+    );
+  }
+
+  /** Sends the welcome, and starts to carry calls. */
+  admit(identity: ClientIdentity, clientLimits: LinkLimits): void {
+    const { settings } = this.#host;
+    const { limits, heartbeatMs, clock } = settings;
+    this.#socket.send(writeWelcome({ limits, heartbeatMs, id: identity.id }));
+    this.#partialBytes = 0;
+    this.link = new BatchLink(identity.id, identity, settings, nodeLinkPlatform);
+    this.link.open(this, clientLimits);
+    this.#stopHeartbeat = startHeartbeat(clock, heartbeatMs, heartbeatMs, this).stop;
+    if (identity.expiresAt !== undefined) this.#watchExpiry(this.link, identity.expiresAt.getTime());
+  }
+
+  #watchExpiry(link: BatchLink, expiresMs: number): void {
+    const leftMs = expiresMs - Date.now();
+    if (leftMs <= 0) return void this.#expire(link);
+    const delayMs = leftMs > renewalMs ? Math.min(leftMs - renewalMs, expiryCheckMs) : leftMs;
+    this.#expiryTimer = setTimeout(() => this.#watchExpiry(link, expiresMs), delayMs);
+    if (leftMs > renewalMs || this.isExpiring) return;
+    this.isExpiring = true;
+    link.exchange.announceDrain();
+  }
+
+  /** Streams end at once. Calls that have begun may finish, so that their outcome is known. */
+  async #expire(link: BatchLink): Promise<void> {
+    const reason = 'the credentials have expired';
+    this.isExpiring = true;
+    const { exchange } = link;
+    const drained = drain(link, parseDrainMs({}));
+    // Unlike a close, an expiry also refuses the calls that the client makes while it serves one.
+    exchange.incoming.isDraining = () => true;
+    exchange.outgoing.refusal = () => (exchange.isServing ? undefined : draining);
+    exchange.incoming.endStreams(indefiniteFailure('DRAINING', reason), 'all');
+    await drained;
+    this.end(reason, closeCode.unavailable);
+  }
+
+  /**
+   * Ends the connection. Later calls do nothing.
+   *
+   * @param reason - Why. The client learns it if there is a code.
+   * @param code - The code of the close frame. Without one, the connection is cut, which frees its buffers at once.
+   */
+  end(reason: string, code?: number): void {
+    if (this.isEnded) return;
+    this.isEnded = true;
+    this.#partialBytes = 0;
+    this.#stopHeartbeat?.();
+    clearTimeout(this.#expiryTimer);
+    const text = printable(reason);
+    if (code === undefined) this.#socket.terminate();
+    else this.#socket.close(code, text.replace(/[^ -~]/g, '?').slice(0, closeReasonBytesMax));
+    this.#host.budget.update(this);
+    this.#host.onEnded(this, text);
+    this.link?.end(indefiniteFailure(code === closeCode.closing ? 'CLOSED' : 'PEER_LOST', text));
+  }
+
+  send(message: Uint8Array, onWritten: () => void): void {
+    let at = 0;
+    this.#tcp?.cork();
+    for (; this.#needsPieces && message.length - at > batchBytesMax; at += batchBytesMax)
+      this.#socket.send(message.subarray(at, at + batchBytesMax));
+    this.#socket.send(at === 0 ? message : message.subarray(at), () => {
+      onWritten();
+      if (this.link?.isFull === false) this.#excessBytes = 0;
+      this.#host.budget.update(this);
+    });
+    this.#tcp?.uncork();
+    this.#host.budget.update(this);
+  }
+
+  admits(bytes: number): boolean {
+    return bytes <= smallBytes || this.#host.budget.reserve(this, bytes);
+  }
+
+  onFull(forcedBytes: number): void {
+    this.#excessBytes += forcedBytes;
+    // The caller may be in the middle of changing the calls that the end of a connection changes too.
+    queueMicrotask(() => {
+      if (this.#excessBytes > excessBytesMax)
+        this.end('the client sends requests but does not read the answers');
+      else this.#host.budget.update(this);
+    });
+  }
+
+  bytesReceived(): number {
+    return this.#tcp?.bytesRead ?? this.#frames;
+  }
+
+  /** A browser answers a ping even while its page is frozen, but does not show it to the page. So the page gets a beat. */
+  beat(): void {
+    // Check this first: with TLS, the ping itself counts as buffered.
+    if (this.#socket.bufferedAmount === 0) this.link?.push({ type: 'beat' }, 'bounded');
+    this.#socket.ping();
+  }
+
+  onSilence(): void {
+    this.end('the client is silent');
+  }
+
+  /** Counts what `ws` buffers: a client can begin a long message and never finish it. */
+  #onRead(bytes: number): void {
+    this.#partialBytes += bytes;
+    this.#lastReadBytes = bytes;
+    if ((this.link === undefined || this.isEnded) && this.#partialBytes > messageBytesMin)
+      this.#cutHandshake(`${messageBytesMin} bytes`);
+  }
+
+  /** Runs when `ws` has handled a read, and its complete messages. */
+  #afterRead(): void {
+    if (this.link !== undefined && !this.isEnded) this.#host.budget.update(this);
+    else if (piecesOf(this.#socket) > helloPiecesMax)
+      this.#cutHandshake(`${helloPiecesMax} pieces of a message`);
+  }
+
+  #cutHandshake(limit: string): void {
+    this.end(`received more than ${limit} during the handshake`);
+    this.#socket.terminate();
+  }
+
+  #countFrame(bytes: number): void {
+    this.#frames++;
+    // A client's frame has a header of at least 6 bytes.
+    if (this.link !== undefined && !this.isEnded)
+      this.#partialBytes = Math.max(0, this.#partialBytes - bytes - 6);
+  }
+
+  #onMessage(message: Buffer, isBinary: boolean): void {
+    if (this.isEnded) return;
+    this.#countFrame(message.length);
+    try {
+      if (!isBinary) throw new DecodeError('received text: connect with createWebSocketClient');
+      if (this.link === undefined) return this.#onHandshake(message);
+      // This forgets longer headers: only the rest of the last read can belong to the next message.
+      this.#partialBytes = Math.min(this.#partialBytes, this.#lastReadBytes);
+      if (message.length > batchBytesMax) checkSingleItem(message);
+      this.#unconfirmedBytes += message.length;
+      if (this.#unconfirmedBytes >= receiptBytes) {
+        this.#unconfirmedBytes = 0;
+        this.link.push({ type: 'beat' }, 'bounded');
+      }
+      this.link.receive(plainView(message));
+      this.#host.budget.update(this);
+    } catch (error) {
+      if (!(error instanceof DecodeError)) this.#host.settings.guard.report('a message of a client', error);
+      this.end(error instanceof DecodeError ? describeThrown(error) : 'internal error', closeCode.damaged);
+    }
+  }
+
+  #onHandshake(message: Buffer): void {
+    const onHello = this.#onHello;
+    this.#onHello = undefined;
+    if (onHello === undefined) throw new DecodeError('received a second message before the welcome');
+    const hello = readHello(message);
+    this.#needsPieces = hello?.needsPieces ?? false;
+    if (hello !== undefined) onHello(hello);
+    else
+      this.end(
+        'client and server have no protocol version in common: upgrade the older',
+        closeCode.versionMismatch,
+      );
+  }
+}
+
+/** Without this check, one message could block the process with a million items. */
+function checkSingleItem(message: Uint8Array): void {
+  const reader = new ByteReader(message);
+  reader.u8();
+  reader.bytes();
+  if (reader.remaining > 0) throw new DecodeError('a long message has several items');
+}
+
+/** Returns the number of fragments and reads of an unfinished message. `ws` has no public way to tell. */
+function piecesOf(socket: WebSocket): number {
+  const receiver: { _fragments?: unknown[]; _buffers?: unknown[] } | undefined = Reflect.get(
+    socket,
+    '_receiver',
+  );
+  return (receiver?._fragments?.length ?? 0) + (receiver?._buffers?.length ?? 0);
+}
