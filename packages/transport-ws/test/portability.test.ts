@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 
@@ -21,6 +21,21 @@ it('the folder calls imports nothing from above it, and uses nothing of Node.js'
     for (const path of importsOf(file, true))
       expect(path, file).toMatch(/^(\.\/[\w-]+\.js|@synod\/core(\/toolkit)?)$/);
     expect(codeOf(file), file).not.toMatch(nodeGlobals);
+  }
+});
+
+it.each([
+  ['sockets', ['calls']],
+  ['mesh', ['calls', 'sockets']],
+  ['clients', ['calls', 'sockets']],
+])('the folder %s imports only from the folders %j', (folder, allowed) => {
+  const names = readdirSync(join(source, folder), { recursive: true, encoding: 'utf8' });
+  for (const name of names.filter((one) => one.endsWith('.ts') && !one.endsWith('.test.ts'))) {
+    const file = join(source, folder, name);
+    for (const path of importsOf(file, true).filter((one) => one.startsWith('.')))
+      expect([folder, ...allowed], `${name} imports ${path}`).toContain(
+        relative(source, join(dirname(file), path)).split(sep)[0],
+      );
   }
 });
 

@@ -1,7 +1,7 @@
 import type { HelloRefusal } from '@synod/core';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { linkSettings } from '../../test/raw-peer.js';
+import { linkSettings } from '../../../test/raw-peer.js';
 import { Handshake, type HandshakeStep, type HandshakeTerms } from './handshake.js';
 import { sealHello, sealProof, sealRefusal, sealWelcome } from './handshake-frames.js';
 import { parseTokens, TokenProof } from './token-proof.js';
