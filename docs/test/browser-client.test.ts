@@ -131,9 +131,10 @@ it('a page reads a stream, and ends its generator by leaving the loop', async (t
 it('the server calls a page, and reads its stream', async (test) => {
   const { hub, call } = await openClient(test);
   await expect.poll(() => hub.connected()).toEqual(['ada']);
-  expect(await call('ada', 'double', 21)).toBe(42);
+  const [tab = ''] = hub.connectionsOf('ada');
+  expect(await call(tab, 'double', 21)).toBe(42);
   let bytes = 0;
-  for await (const chunk of call.stream('ada', 'chunks')) bytes += chunk.length;
+  for await (const chunk of call.stream(tab, 'chunks')) bytes += chunk.length;
   expect(bytes).toBe(8_000_000);
 });
 
