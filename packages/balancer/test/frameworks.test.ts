@@ -182,3 +182,30 @@ it('a body that Express has decompressed is forwarded without its encoding', asy
     '/ undefined undefined 4',
   );
 });
+
+describe('a whole URL as the target, in Hono', () => {
+  async function forwardedBy(options?: Parameters<typeof proxy>[2]) {
+    const echo = createServer(({ headers }, response) =>
+      response.end(`${headers['x-forwarded-proto']}://${headers['x-forwarded-host']}`),
+    );
+    const upstream = balancedFetch([await serve(echo)]);
+    let checked: string | undefined;
+    const app = new Hono().all('*', (c) => {
+      checked = new URL(c.req.url).origin;
+      return proxy(upstream, c.req.raw, options);
+    });
+    const front = await serve(createServer(getRequestListener(app.fetch)));
+    const { body } = await ask(front, { path: 'https://chosen.example/' });
+    return { checked, received: String(body) };
+  }
+
+  it('gives the server the origin that the application could check', async () => {
+    const origin = 'https://chosen.example';
+    expect(await forwardedBy()).toEqual({ checked: origin, received: origin });
+  });
+
+  it('does not change an origin that the application declares', async () => {
+    const headers = { 'x-forwarded-proto': 'http', 'x-forwarded-host': 'shop.example' };
+    expect((await forwardedBy({ headers })).received).toBe('http://shop.example');
+  });
+});
