@@ -7,7 +7,6 @@ import {
   formatRate,
   formatTerm,
   formatTimeOfDay,
-  shorten,
 } from './formatting.js';
 
 describe('formatting', () => {
@@ -59,12 +58,6 @@ describe('formatting', () => {
 
   it('shows the time of day with two digits per part', () => {
     expect(formatTimeOfDay(new Date(2026, 0, 2, 3, 4, 5).getTime())).toBe('03:04:05');
-  });
-
-  it('shortens texts without splitting characters', () => {
-    expect(shorten('abc', 3)).toBe('abc');
-    expect(shorten('abcd', 3)).toBe('ab…');
-    expect(shorten('🙂🙂🙂🙂', 3)).toBe('🙂🙂…');
   });
 });
 

@@ -58,12 +58,6 @@ export function formatAmount(value: number, one: string, many = `${one}s`): stri
   return `${formatCount(value)} ${value === 1 ? one : many}`;
 }
 
-/** Shortens a string to a maximum number of characters; an ellipsis replaces the omitted end. */
-export function shorten(text: string, charactersMax: number): string {
-  const characters = [...text];
-  return characters.length <= charactersMax ? text : `${characters.slice(0, charactersMax - 1).join('')}…`;
-}
-
 /** Formats a Raft term as `term 5`, and a Paxos ballot as `ballot 3.1` (round 3, started by member number 1). */
 export function formatTerm(engine: string | undefined, term: number | undefined): string {
   if (term === undefined) return engine === 'paxos' ? 'ballot ?' : 'term ?';

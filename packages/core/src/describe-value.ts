@@ -1,5 +1,5 @@
 /** Descriptions of arbitrary values for error messages. No function here throws, whatever the value is. */
-import { printableLine } from './printed-text.js';
+import { printableLine, shorten } from './printed-text.js';
 
 /** Maximum length of a quoted string, in UTF-16 code units. */
 const quotedUnitsMax = 100;
@@ -16,7 +16,7 @@ export function describeValue(value: unknown): string {
     case 'string':
       return value.length <= quotedUnitsMax
         ? describeContent(value)
-        : `a string of ${value.length} characters that begins with ${describeContent(value.slice(0, quotedUnitsMax))}`;
+        : `a string of ${value.length} characters that begins with ${describeContent(shorten(value, quotedUnitsMax))}`;
     case 'bigint':
       return `the bigint ${value}`;
     case 'symbol':

@@ -1,6 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { describeValue } from './describe-value.js';
-import { printableLine, shellWord } from './printed-text.js';
+import { printableLine, shellWord, shorten } from './printed-text.js';
 
 const text = 'é😀\n\u001b[31m\u007f\u009b\u2028\u202e';
 
@@ -19,4 +19,53 @@ it.each([
   ['a\nb\u009b', "'a'$'\\x0A''b'$'\\xC2\\x9B'''"],
 ])('quotes %j for a shell', (word, quoted) => {
   expect(printableLine(shellWord(word))).toBe(quoted);
+});
+
+it.each([
+  ['abcd', 4, 0, 'abcd'],
+  ['abcde', 4, 0, 'abc…'],
+  ['abcde', 1, 0, '…'],
+  ['abcdefgh', 6, 2, 'abc…gh'],
+  ['ab😀 tail', 4, 0, 'ab…'],
+  ['ab😀 tail', 5, 0, 'ab😀…'],
+  ['a long text 😀', 6, 3, 'a … 😀'],
+])('shortens %j to %i units, with %i for its end', (whole, lengthMax, endLengthMax, shortened) => {
+  expect(shorten(whole, lengthMax, endLengthMax)).toBe(shortened);
+});
+
+it('keeps or omits each grapheme as a whole, at every limit', () => {
+  const graphemes = [
+    'a',
+    '🇩🇪',
+    '🇫🇷',
+    '🇮🇹',
+    '👨‍👩‍👧‍👦',
+    '👍🏽',
+    '❤️‍🔥',
+    'e\u0301',
+    'क्षि',
+    '\u1100\u1161\u11a8',
+    '\r\n',
+    'z',
+  ];
+  const whole = graphemes.join('');
+  const starts = graphemes.map((_, count) => graphemes.slice(0, count).join(''));
+  const ends = graphemes.map((_, at) => graphemes.slice(at + 1).join(''));
+  for (let lengthMax = 1; lengthMax < whole.length; lengthMax++)
+    for (let endLengthMax = 0; endLengthMax < lengthMax; endLengthMax++) {
+      const [start, end = ''] = shorten(whole, lengthMax, endLengthMax).split('…');
+      expect(start).toBe(starts.findLast(({ length }) => length < lengthMax - endLengthMax));
+      expect(ends.filter(({ length }) => length <= endLengthMax)).toContain(end);
+    }
+});
+
+it('omits a grapheme that exceeds the limit, and looks only at the ends of a huge text', () => {
+  using segment = vi.spyOn(Intl.Segmenter.prototype, 'segment');
+  expect(shorten(`ab${'\u0301'.repeat(1_000_000)}`, 20, 5)).toBe('a…');
+  expect(shorten('🇩🇪'.repeat(1_000_000), 10)).toBe('🇩🇪🇩🇪…');
+  expect(Math.max(...segment.mock.calls.map(([part]) => part.length))).toBeLessThan(25);
+});
+
+it('describes a long string without splitting a grapheme', () => {
+  expect(describeValue(`${'x'.repeat(98)}😀 tail`)).toMatch(/ begins with "x{98}…"$/);
 });

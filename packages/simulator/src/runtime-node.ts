@@ -2,6 +2,7 @@
  * One node of a simulated cluster: runs `openInternalNode` on a simulated platform, ends its process, restarts it as a
  * supervisor would, and delivers the calls of clients to it.
  */
+
 import {
   type EngineStatus,
   isSynodError,
@@ -10,6 +11,7 @@ import {
   type Random,
   type StateMachine,
 } from '@synod/core';
+import { shorten } from '@synod/core/toolkit';
 import { type NodeEvent, type Platform, Scheduler } from '@synod/node';
 import { type InternalNode, openInternalNode } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
@@ -521,7 +523,7 @@ function eventText({ type, ...details }: NodeEvent['event']): string {
   const text = JSON.stringify(details, (_, value: unknown) =>
     value instanceof Error ? value.message : value,
   );
-  return `${type} ${text.length > 500 ? `${text.slice(0, 500)}...` : text}`;
+  return `${type} ${shorten(text, 500)}`;
 }
 
 function isMachineFailure(error: unknown): error is { readonly at?: LogPosition } {

@@ -12,6 +12,7 @@ import { addEndpointFlags, type EndpointFlags, withClient } from './endpoint.js'
 import { readDiagnosis } from './explain.js';
 import { shutdownRequested } from './shutdown-signal.js';
 import { alignColumns, printLines, writeOutput } from './terminal.js';
+import { wrapLine } from './text-columns.js';
 
 /**
  * xterm control sequences that switch to the alternate screen and hide the cursor, switch back, and clear the screen.
@@ -49,11 +50,8 @@ async function watch(client: RestClient, first: ExplainDocument, intervalMs: num
   let lines = linesOf(first, first);
   let isOpen = true;
   const draw = (): void => {
-    // Breaks lines at a space if possible.
-    const fitting = `.{1,${process.stdout.columns || 80}}`;
-    const wrap = new RegExp(`${fitting}(?= |$)|${fitting}|^$`, 'g');
     const visible = lines
-      .flatMap((line) => printableLine(line).match(wrap) ?? [])
+      .flatMap((line) => [...wrapLine(printableLine(line), process.stdout.columns || 80)])
       .slice(0, (process.stdout.rows || 24) - 1);
     writeOutput(`${screen.clear}${visible.join('\n')}\nq quits`);
   };

@@ -4,7 +4,7 @@
  */
 
 import type { NodeId } from '@synod/core';
-import { isLoopback } from '@synod/core/toolkit';
+import { isLoopback, shorten } from '@synod/core/toolkit';
 import {
   checkHost,
   errorDocument,
@@ -107,7 +107,7 @@ function heal(parts: FaultParts, request: HttpRequest, id?: string): HttpAnswer 
   const active = control.active();
   const healed = active.filter((fault) => id === undefined || fault.id === id);
   if (id !== undefined && healed.length === 0) {
-    const message = `no fault has the id ${id.slice(0, 64)}: "synod fault list" shows the ids`;
+    const message = `no fault has the id ${shorten(id, 64)}: "synod fault list" shows the ids`;
     throw new RestError({ code: 'INVALID_ARGUMENT', message });
   }
   control.apply(active.filter((fault) => !healed.includes(fault)));

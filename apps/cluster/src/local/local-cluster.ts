@@ -7,7 +7,7 @@
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError, type NodeId } from '@synod/core';
-import { parseChoice } from '@synod/core/toolkit';
+import { parseChoice, shorten } from '@synod/core/toolkit';
 import { parseIntegerText, RestError, urlOf } from '@synod/etcd-server/internal/http';
 import { localPeerSecret, peerSecretVariable, type SettingName, settingTable } from '@synod/node/internal';
 import { parseHostPort, type Scheme } from '../addresses.js';
@@ -248,7 +248,7 @@ function localFaults(
   function processOf(id: NodeId): NodeProcess {
     const node = processes.get(id);
     if (node !== undefined) return node;
-    const message = `unknown node ${id.slice(0, 64)}: this gateway runs ${[...processes.keys()].join(', ')}`;
+    const message = `unknown node ${shorten(id, 64)}: this gateway runs ${[...processes.keys()].join(', ')}`;
     throw new RestError({ code: 'NODE_NOT_FOUND', message });
   }
 }

@@ -1,5 +1,5 @@
 /** The steps around the current one: a line per node, an arrow per message, and a sentence per step. */
-import { shorten } from '../formatting.js';
+import { shorten } from '@synod/core/toolkit';
 import { describeStep } from './describe-step.js';
 import { type Flight, indexAt, type Step, type View } from './trace.js';
 

@@ -3,7 +3,9 @@
  * `:put` or `:append`), `:key` and `:value`. The initial value of a key is the empty string. The parser
  * accepts the subset of EDN (github.com/edn-format/edn) that such logs use: strings, integers, keywords and nil.
  */
+
 import { DecodeError } from '@synod/core';
+import { shorten } from '@synod/core/toolkit';
 import type { KeyValueInput, KeyValueOutput, Operation } from '@synod/linearizability';
 import { readEvents } from './events.js';
 
@@ -61,7 +63,7 @@ export function parseEdnMap(text: string): ReadonlyMap<string, EdnValue> {
   const rest = inside.replace(entry, '');
   if (/[^\s,]/.test(rest))
     throw new DecodeError(
-      `"${rest.slice(0, 20)}" is not a keyword followed by a string, integer, keyword or nil`,
+      `"${shorten(rest, 20)}" is not a keyword followed by a string, integer, keyword or nil`,
     );
   const map = new Map<string, EdnValue>();
   for (const [, name = '', string = '', symbol] of inside.matchAll(entry))

@@ -1,4 +1,5 @@
 /** Reads the locks, schedules and shares from the keys of a store, for the command `synod jobs` and the dashboard. */
+import { shorten } from '@synod/core/toolkit';
 import { isLockKey, type Stored } from '../keys/ranges.js';
 import { decodeContender } from '../recipes/contenders.js';
 import { type Contender, type Jobs, type JobTable, jobTables, type ShareDocument } from './job-tables.js';
@@ -85,7 +86,9 @@ export class JobOverview {
 
 /** Describes the owner of a lock's key. */
 export function contenderOf({ value, lease, createRevision: token }: Stored): Contender {
-  return { who: decodeContender(value.subarray(0, 100)).text || `lease ${lease.toString(16)}`, token };
+  // The value can be large. Its first 512 bytes hold more text than is shown.
+  const who = shorten(decodeContender(value.subarray(0, 512)).text, 100);
+  return { who: who || `lease ${lease.toString(16)}`, token };
 }
 
 function shareDocumentOf([name, { members, owners }]: [string, ShareKeys]): ShareDocument {

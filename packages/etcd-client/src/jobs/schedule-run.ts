@@ -1,5 +1,5 @@
 /** One call of a schedule's function: when it is told to stop, and what counts as a success. */
-import { describeThrown } from '@synod/core/toolkit';
+import { describeThrown, shorten } from '@synod/core/toolkit';
 import { Scope, waitAtMost } from '../cancellation.js';
 import { isInterruption } from '../recipes/election.js';
 import type { Ticket } from '../recipes/lock.js';
@@ -45,7 +45,7 @@ export async function callWork(
   const which = attempt === 1 ? 'the run' : `attempt ${attempt} of the run`;
   const subject = `${which} of ${job.subject} for ${scheduledAt.toISOString()} has failed`;
   job.connection.settings.workThrew(subject, failure.error);
-  const error = describeThrown(failure.error).slice(0, errorLengthMax);
+  const error = shorten(describeThrown(failure.error), errorLengthMax);
   return { outcome: 'failed', endedAt: Date.now(), error };
 }
 

@@ -39,6 +39,7 @@ it.each([
   ['compact at revision 2', encodeCompact(2)],
   ['revoke lease 9', encodeRevokeLease(9n)],
   [`put "k" = "${'v'.repeat(40)}…"`, encodePut({ key: 'k', value: 'v'.repeat(100_000) })],
+  [`put "k" = "${'x'.repeat(39)}…"`, encodePut({ key: 'k', value: `${'x'.repeat(39)}😀 tail` })],
   ['an invalid command of 2 bytes', Uint8Array.of(250, 1)],
 ])('summarizes a command as %s', (summary, command) => {
   expect(describeCommand(command)).toBe(summary);

@@ -1,5 +1,7 @@
 /** Describes the commands of the key-value store, for displays of the log. */
+
 import { isUtf8 } from 'node:buffer';
+import { shorten } from '@synod/core/toolkit';
 import { formatAmount } from '@synod/telemetry/internal';
 import { decodeCommand, type Operation, type Transaction } from '../kv/index.js';
 
@@ -89,7 +91,6 @@ function quoteWhole(bytes: Uint8Array): string {
 export function preview(bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (!isUtf8(buffer)) return `base64 ${buffer.toString('base64', 0, 24)}${bytes.length > 24 ? '…' : ''}`;
-  // 164 bytes hold at least 41 UTF-8 characters, which is enough to tell whether the text is longer than 40.
-  const text = buffer.toString('utf8', 0, 164);
-  return JSON.stringify(text.length > 40 ? `${text.slice(0, 40)}…` : text);
+  // The value can be large. Its first 164 bytes hold more text than is shown.
+  return JSON.stringify(shorten(buffer.toString('utf8', 0, 164), 41));
 }

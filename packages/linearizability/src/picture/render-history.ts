@@ -1,18 +1,11 @@
 /** Draws the result of a check: a self-contained HTML page with a timeline that marks where linearization fails. */
 
 import { InvalidArgumentError } from '@synod/core';
-import { parseKnown, parseObject } from '@synod/core/toolkit';
+import { parseKnown, parseObject, shorten } from '@synod/core/toolkit';
 import type { CheckResult, PartitionReport } from '../check-result.js';
 import type { Model } from '../model.js';
 import { type Scene, sceneOf } from './scene.js';
-import {
-  type Bar,
-  charactersWithin,
-  layOut,
-  type StateInterval,
-  shortened,
-  type Timeline,
-} from './timeline.js';
+import { type Bar, charactersWithin, layOut, type StateInterval, type Timeline } from './timeline.js';
 
 /**
  * Options of {@link renderHistory}.
@@ -82,7 +75,7 @@ function headline({ verdict, partition }: Scene): string {
 
 function intro({ summary, findings, left }: Scene): string {
   const omitted = left === 0 ? '' : ` ${left} more operations of this partition are not drawn.`;
-  const items = findings.map((finding) => `<li>${escaped(shortened(finding, titleCharactersMax))}</li>`);
+  const items = findings.map((finding) => `<li>${escaped(shorten(finding, titleCharactersMax))}</li>`);
   const list = `<ul>${items.join('')}</ul><p><a href="#failure">Go to the place in the timeline</a></p>`;
   return `<p>${escaped(summary + omitted)}</p>${items.length === 0 ? '' : list}`;
 }
@@ -91,7 +84,7 @@ function figure(timeline: Timeline): string {
   const height = lanesTop + timeline.lanes.length * laneHeight + 8;
   const names = timeline.lanes.map(
     (name, lane) =>
-      `<span style="top:${lanesTop + lane * laneHeight + 4}px">${escaped(shortened(name, 18))}</span>`,
+      `<span style="top:${lanesTop + lane * laneHeight + 4}px">${escaped(shorten(name, 18))}</span>`,
   );
   const parts = [
     ...timeline.lanes.map((_, lane) => laneLine(lane, timeline.width)),
@@ -115,9 +108,9 @@ function laneLine(lane: number, width: number): string {
 
 function stateMarks({ fromX, toX, state }: StateInterval): string {
   const width = toX - fromX;
-  const label = shortened(state, charactersWithin(width - 6));
+  const label = shorten(state, Math.max(1, charactersWithin(width - 6)));
   return (
-    `<g class="state"><title>${escaped(shortened(state, titleCharactersMax))}</title>` +
+    `<g class="state"><title>${escaped(shorten(state, titleCharactersMax))}</title>` +
     `<rect x="${fromX}" y="${stateTop}" width="${width}" height="${barHeight}"/>` +
     `<text x="${fromX + 4}" y="${stateTop + 15}">${escaped(label)}</text></g>`
   );
@@ -144,7 +137,7 @@ function barMarks({ operation, lane, fromX, toX, label }: Bar): string {
       : `number ${operation.place}, new state ${operation.stateAfter ?? ''}`;
   const title = `process ${operation.process}: ${operation.label} (${when}; ${effect})`;
   return (
-    `<g class="bar ${kind}${isOpen ? ' open' : ''}"><title>${escaped(shortened(title, titleCharactersMax))}</title>` +
+    `<g class="bar ${kind}${isOpen ? ' open' : ''}"><title>${escaped(shorten(title, titleCharactersMax))}</title>` +
     `<rect x="${fromX}" y="${y}" width="${toX - fromX}" height="${barHeight}" rx="4"/>` +
     `<text x="${fromX + 7}" y="${y + 15}">${escaped(label)}</text></g>`
   );
@@ -184,8 +177,13 @@ function page(title: string, body: string): string {
   );
 }
 
+/** Escapes a text for HTML. Quoted parts are isolated, or a key and a value in Hebrew or Arabic would swap places. */
 function escaped(text: string): string {
-  return text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+  return text
+    .replace(/"[^"\\]*(\\.[^"\\]*)*"?/g, (quoted) =>
+      /[^ -~…]/.test(quoted) ? `\u2068${quoted}\u2069` : quoted,
+    )
+    .replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
 }
 
 const style = `

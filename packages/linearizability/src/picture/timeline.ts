@@ -2,6 +2,7 @@
  * Layout of a picture. Time runs to the right, but is not drawn to scale: the distance between two moments depends on
  * the space that the labels between them need.
  */
+import { shorten } from '@synod/core/toolkit';
 import type { DrawnOperation, Scene } from './scene.js';
 
 /** A bar: one operation from its call to its answer. */
@@ -59,7 +60,7 @@ export function layOut({ operations, stateBefore }: Scene): Timeline {
     );
     const lane = free < 0 ? lanes.length : free;
     lanes[lane] = operation;
-    const label = shortened(operation.label, labelCharactersMax);
+    const label = shorten(operation.label, labelCharactersMax);
     return { operation, lane, label, fromX: 0, toX: 0, pointX: undefined };
   });
   const width = position(momentsOf(bars));
@@ -128,11 +129,6 @@ function stateIntervalsOf(bars: readonly Bar[], stateBefore: string, endX: numbe
   }
   stateIntervals.push({ fromX: current.x, toX: endX, state: current.state });
   return stateIntervals;
-}
-
-/** Shortens a string to a maximum number of characters; an ellipsis replaces the omitted end. */
-export function shortened(text: string, charactersMax: number): string {
-  return text.length <= charactersMax ? text : `${text.slice(0, Math.max(0, charactersMax - 1))}…`;
 }
 
 /** Returns how many characters of a label fit into a width. */

@@ -1,5 +1,7 @@
 /** The machines of a simulated run. Restarts their processes, and works out which of them can reach a majority. */
+
 import { type EngineKind, isSynodError, type NodeId, type Random } from '@synod/core';
+import { shorten } from '@synod/core/toolkit';
 import { pick } from '@synod/testing/simulation';
 import { SimulatedAddresses } from '../simulated-addresses.js';
 import { SimulatedNetwork } from '../simulated-network.js';
@@ -88,7 +90,7 @@ export class Deployment {
     const onEvent = ({ event }: { readonly event: { readonly type: string } }) => {
       if (event.type === 'admitted') this.#admitted.add(id);
       if (event.type === 'closed' && current?.shutdown.signal.aborted) current.hasClosedNode = true;
-      world.log(id, () => JSON.stringify(event).slice(0, 300));
+      world.log(id, () => shorten(JSON.stringify(event), 300));
     };
     const snapshotEntries = this.#snapshotEntries;
     const settings = { engine: this.#engine, snapshotEntries, retainedEntries: snapshotEntries / 2 };

@@ -2,7 +2,9 @@
  * Format of the log entries. The *body* of an entry holds the state changes that the leader has computed, and
  * *notices*, which tell nodes about their sessions and calls.
  */
+
 import { ByteReader, ByteWriter, DecodeError, decodeUtf8 } from '@synod/core';
+import { shorten } from '@synod/core/toolkit';
 import { decode, encode } from '../state/codec.js';
 import type { Notice } from './sessions.js';
 
@@ -29,7 +31,7 @@ export function encodeEntry({ previous, id, label, isFirst, isLast, part }: Entr
   writer.u8(format);
   writer.varint(previous);
   writer.varint(id);
-  writer.string(label.slice(0, labelLengthMax).toWellFormed());
+  writer.string(shorten(label, labelLengthMax).toWellFormed());
   writer.boolean(isFirst);
   writer.boolean(isLast);
   writer.raw(part);

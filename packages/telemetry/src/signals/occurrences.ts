@@ -1,4 +1,5 @@
 /** Counts events, and detects those that keep recurring. An event is forgotten five minutes after it last occurred. */
+import { shorten } from '@synod/core/toolkit';
 import type { HistoryKind } from '../documents/diagnosis-codes.js';
 import type { Occurrence } from '../documents/explain-documents.js';
 import { limits } from './quantities.js';
@@ -44,8 +45,7 @@ export class Occurrences<Kind extends string = HistoryKind> {
     if (run.episodes.push(nowMs) > episodesKept) run.episodes.shift();
     // Remove control characters, because the text can come from a client or a peer and is printed to terminals.
     const text = describe().replaceAll(/\p{Cc}+/gu, ' ');
-    const half = detailLengthMax / 2;
-    run.detail = text.length > detailLengthMax ? `${text.slice(0, half - 1)}…${text.slice(-half)}` : text;
+    run.detail = shorten(text, detailLengthMax, detailLengthMax / 2);
   }
 
   /** Forgets the occurrences of one kind and peer, such as disconnects that turn out to be a restart. */

@@ -1,7 +1,6 @@
 /** The playground's state (a scene), the functions that change it, and its conversion to and from a URL. */
 import { type EngineKind, InvalidArgumentError } from '@synod/core';
-import { parseInteger } from '@synod/core/toolkit';
-import { shorten } from '../../formatting.js';
+import { parseInteger, shorten } from '@synod/core/toolkit';
 import { indexAt } from '../../viewer/trace.js';
 import { faultScripts } from './fault-scripts.js';
 import { type Caption, type Lesson, lessons, runLesson } from './lessons.js';

@@ -1,6 +1,7 @@
 /** A script describes a playground run: cluster settings and timed user actions. Running it is deterministic. */
+
 import { type EngineKind, InvalidArgumentError, type NodeId } from '@synod/core';
-import { shorten } from '../../formatting.js';
+import { shorten } from '@synod/core/toolkit';
 
 const nodeActions = ['write', 'read', 'campaign', 'crash', 'restart', 'pause', 'resume'] as const;
 const linkActions = ['cut', 'heal', 'drop', 'delay'] as const;

@@ -12,7 +12,7 @@ import {
   type NodeId,
   type PeerHello,
 } from '@synod/core';
-import { describeSlowLookup, describeThrown, isBytes } from '@synod/core/toolkit';
+import { describeSlowLookup, describeThrown, isBytes, shorten } from '@synod/core/toolkit';
 import { Exchange } from '../../calls/exchange.js';
 import { indefiniteFailure } from '../../calls/exchange-error.js';
 import type { ExchangeItem } from '../../calls/exchange-items.js';
@@ -203,7 +203,7 @@ export class Connection implements ExchangeLink {
     if (mode === 'cut' || socket.readyState === socket.CONNECTING) {
       socket.terminate();
     } else {
-      socket.close(closeCode[mode], printable(reason).slice(0, closeReasonUnitsMax));
+      socket.close(closeCode[mode], shorten(printable(reason), closeReasonUnitsMax));
       this.#cancelTimer = this.#settings.clock.after(lingerMs, () => socket.terminate());
     }
     this.#owner.onEnded(this, reason, code);

@@ -74,7 +74,7 @@ describe('handshake frames', () => {
     const longest = { ...hello, cluster: 'c'.repeat(128), id: 'i'.repeat(64), wantedId: 'w'.repeat(64) };
     expect(openHandshakeFrame(sealHello(longest))).toEqual({ type: 'hello', hello: longest });
     const frame = sealRefusal({ code: 'VERSION_MISMATCH', reason: '語'.repeat(10_000) });
-    expect(openHandshakeFrame(frame)).toMatchObject({ refusal: { reason: '語'.repeat(250) } });
+    expect(openHandshakeFrame(frame)).toMatchObject({ refusal: { reason: `${'語'.repeat(249)}…` } });
   });
 
   it('are rejected if an id, an incarnation or the version range is malformed', () => {
@@ -87,6 +87,11 @@ describe('handshake frames', () => {
     ]) {
       expect(() => openHandshakeFrame(sealHello({ ...hello, ...wrong }))).toThrow(DecodeError);
     }
+  });
+
+  it('keep the joiners of emoji and of Persian words', () => {
+    const refusal = { code: 'WRONG_NODE', reason: '👨‍👩‍👧‍👦 می\u200cروم' } as const;
+    expect(openHandshakeFrame(sealRefusal(refusal))).toMatchObject({ refusal });
   });
 
   it('contain no control characters after decoding', () => {
