@@ -36,7 +36,7 @@ export class CheckedStateMachine<Result> {
    * Takes a first snapshot so that a wrong return type is detected now instead of after thousands of commands. If
    * `snapshot` throws, the error is ignored here.
    *
-   * @param machine - The state machine, newly created and empty.
+   * @param machine - The state machine. Unless it has `keptState`, it must be newly created and empty.
    * @throws {@link InvalidArgumentError} when a method is missing, the state machine has state from an earlier use, or it
    *   sets `hasLazySnapshots` and its `snapshot` is a generator function.
    * @throws {@link StateMachineError} when `snapshot` returns anything other than an iterable of `Uint8Array`.
@@ -61,6 +61,8 @@ export class CheckedStateMachine<Result> {
       if (!(error instanceof StateMachineError) || error.cause === undefined) throw error;
       return;
     }
+    // A kept state is expected to come from an earlier use. The runtime replaces it.
+    if (machine.keptState) return;
     const state = fingerprint.digest();
     if ((initialStates.get(machine) ?? state) !== state) {
       throw new InvalidArgumentError(

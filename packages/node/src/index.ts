@@ -14,7 +14,7 @@ export type { Applied, SubmitOptions } from './calls/proposals.js';
 export type { BoundedAnswer, BoundedReadOptions, ReadOptions } from './calls/reads.js';
 export type { CertificateEvent } from './certificates/certificates-in-use.js';
 export type { CloseOptions, ClusterNode } from './cluster-node.js';
-export type { BackupHooks, CapturedState, RestorableMachine } from './contracts/backup-hooks.js';
+export type { BackupHooks, CapturedState } from './contracts/backup-hooks.js';
 export {
   AbortedError,
   ClosedError,
@@ -35,6 +35,7 @@ export {
 } from './contracts/errors.js';
 export type { NodeEvent, RuntimeEvent, WaitingEvent } from './contracts/events.js';
 export type { ClusterMember } from './contracts/member-request.js';
+export type { NodeMachine, RestorableMachine } from './contracts/node-machine.js';
 export type { BackupEvent, Platform, PlatformEvent } from './contracts/platform.js';
 export { memoryPlatform } from './contracts/platform.js';
 export type { AdmissionStatus } from './identity/admission.js';

@@ -1,5 +1,12 @@
 /** A state machine for tests: adds numbers and counts the commands. */
-import { ByteReader, type Bytes, ByteWriter, type StateMachine, type StateMachineRestore } from '@synod/core';
+import {
+  ByteReader,
+  type Bytes,
+  ByteWriter,
+  type KeptState,
+  type StateMachine,
+  type StateMachineRestore,
+} from '@synod/core';
 
 /** State of the counter after a command. */
 export interface Count {
@@ -8,6 +15,7 @@ export interface Count {
 }
 
 export class Counter implements StateMachine<Count> {
+  readonly keptState: KeptState | null = null;
   total = 0;
   commands = 0;
   /** The last number added. */

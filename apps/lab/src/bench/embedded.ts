@@ -6,8 +6,8 @@
 import { open } from 'node:fs/promises';
 import * as path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type EngineKind, Random, type StateMachine } from '@synod/core';
-import { systemClock as clock, systemDefer as defer, Scheduler } from '@synod/node';
+import { type EngineKind, Random } from '@synod/core';
+import { systemClock as clock, systemDefer as defer, type NodeMachine, Scheduler } from '@synod/node';
 import { type InternalNode, openInternalNode } from '@synod/node/internal';
 import { openWalDirectory, type WalStorage } from '@synod/storage-wal';
 import { createWebSocketTransport, type WebSocketTransport } from '@synod/transport-ws';
@@ -161,12 +161,13 @@ async function measureRound(nodes: readonly Node[], clients: number, durationMs:
 }
 
 /** Returns a state machine that only counts commands, so that only the replication is measured. */
-function commandCounter(): StateMachine<number> {
+function commandCounter(): NodeMachine<number> {
   let commands = 0;
   const write = (bytes: Uint8Array) => {
     commands = Buffer.from(bytes).readDoubleLE();
   };
   return {
+    keptState: null,
     apply: () => ++commands,
     snapshot: () => [new Uint8Array(Float64Array.of(commands).buffer)],
     restore: () => ({ write, finish: () => undefined }),

@@ -3,8 +3,8 @@
 import { SynodError } from '../errors.js';
 import type { LogPosition } from '../ids.js';
 
-/** The methods of a state machine. */
-export type StateMachineMethod = 'apply' | 'snapshot' | 'restore';
+/** The methods of a state machine. `keptState` stands for both of its methods. */
+export type StateMachineMethod = 'apply' | 'snapshot' | 'restore' | 'keptState';
 
 /** Options of a {@link StateMachineError}. */
 export interface StateMachineErrorInit {

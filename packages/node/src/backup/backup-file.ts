@@ -1,9 +1,9 @@
 /** Reads and writes backup files. */
 import * as fs from 'node:fs/promises';
 import { InvalidArgumentError, isSynodError } from '@synod/core';
-import { describeAsyncValue, parseFunctions, parseString } from '@synod/core/toolkit';
+import { describeAsyncValue, parseString } from '@synod/core/toolkit';
 import type { CallOptions } from '../calls/call-table.js';
-import type { RestorableMachine } from '../contracts/backup-hooks.js';
+import { checkEmpty, checkMachine, type RestorableMachine } from '../contracts/node-machine.js';
 import { checkKind } from '../data-directory/machine-kind.js';
 import { writeNewFile } from '../data-directory/new-file.js';
 import { limitTask } from '../tasks/limit-task.js';
@@ -55,12 +55,12 @@ async function* readBackupFile(file: string): AsyncGenerator<Uint8Array> {
 }
 
 /**
- * Replaces the state of `machine` with the content of a backup. It checks every byte, so use it to verify backups too.
+ * Fills an empty `machine` with the content of a backup. It checks every byte, so use it to verify backups too.
  *
  * @param source - Path of the file, or its bytes.
  * @throws {@link BackupDamagedError} when the backup is damaged.
  * @throws InvalidArgumentError when the file is missing or comes from another kind of state machine, or when the
- * machine restores its state asynchronously.
+ * machine has kept state that is not empty, or restores its state asynchronously.
  */
 export async function readBackup(
   source: string | Chunks,
@@ -71,7 +71,9 @@ export async function readBackup(
 }
 
 async function readInto(machine: RestorableMachine, source: string | Chunks, signal: AbortSignal) {
-  const restore = parseFunctions(machine, 'machine', ['restore']).restore();
+  checkMachine(machine, ['restore']);
+  checkEmpty(machine, 'the backup');
+  const restore = machine.restore();
   checkSynchronous('restore', restore);
   const bytes = typeof source === 'object' ? source : readBackupFile(source);
   let offset = 0;

@@ -10,7 +10,12 @@ function clusterOf(founders: readonly string[], clock: Clock = systemClock) {
   const network = new MemoryNetwork();
   return async (id: string) => {
     const storage = new MemoryNodeStorage(id.slice(1).repeat(32));
-    const machine = { apply() {}, snapshot: () => [], restore: () => ({ write() {}, finish() {} }) };
+    const machine = {
+      keptState: null,
+      apply() {},
+      snapshot: () => [],
+      restore: () => ({ write() {}, finish() {} }),
+    };
     const node = await openInternalNode({
       id,
       founders,

@@ -10,6 +10,8 @@ export class AppliedState {
   membership: Membership;
   /** Number of entries that were applied here, and the bytes of their data. */
   readonly total = { entries: 0, bytes: 0 };
+  /** Whether the state machine still has the kept state from before the start, which does not belong to `index`. */
+  isLeftOver = false;
   /** Whether the state machine is being restored from a snapshot. */
   isRestoring = false;
   /** Whether a command is being applied. Functions that the state machine calls at this time must not read the state. */
@@ -31,8 +33,8 @@ export class AppliedState {
     return { index: this.index, term: this.term, membership: this.membership };
   }
 
-  /** Whether the state can be read: it is not being restored, and no command is being applied. */
+  /** Whether the state can be read: it is neither left over nor being restored, and no command is being applied. */
   get isReadable(): boolean {
-    return !this.isRestoring && !this.isApplying;
+    return !this.isLeftOver && !this.isRestoring && !this.isApplying;
   }
 }

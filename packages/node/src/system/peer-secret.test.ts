@@ -7,6 +7,7 @@ import { describeCluster } from './join-route.js';
 import { localPeerSecret, peerSecretVariable } from './peer-secret.js';
 
 const machine = {
+  keptState: null,
   apply: () => {},
   snapshot: () => [],
   restore: () => ({ write: () => {}, finish: () => {} }),

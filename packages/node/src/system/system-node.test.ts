@@ -9,6 +9,7 @@ import { openSystemNode, openSystemPlatform } from '../system.js';
 
 afterAll(cleanUp);
 const machine = {
+  keptState: null,
   apply: () => {},
   snapshot: () => [],
   restore: () => ({ write: () => {}, finish: () => {} }),

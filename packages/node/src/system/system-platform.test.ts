@@ -16,6 +16,7 @@ const root = await temporaryDirectory('node');
 afterAll(cleanUp);
 const token = 'a secret of the cluster';
 const machine = {
+  keptState: null,
   apply: () => {},
   snapshot: () => [],
   restore: () => ({ write: () => {}, finish: () => {} }),
