@@ -29,6 +29,8 @@ export class Process {
   /** A copy of the machine's clock. It is a separate object because Synod uses it as the key for per-process state. */
   readonly clock: Host['clock'];
   readonly startedMs: number;
+  /** The machine's `clockOffsetMs` when the process started. */
+  readonly startOffsetMs: number;
   /** Aborted to shut the process down, as by SIGTERM. */
   readonly shutdown = new AbortController();
   /** Resolves when the process is told to shut down. */
@@ -57,6 +59,7 @@ export class Process {
     this.clock = { ...host.clock };
     this.random = host.random.fork(`process ${number}`);
     this.startedMs = this.reachedMs = this.unreachedMs = host.world.nowMs;
+    this.startOffsetMs = host.clockOffsetMs;
   }
 
   get isAlive(): boolean {

@@ -4,8 +4,9 @@
  *
  * @packageDocumentation
  */
+
+export { startOfRunMs } from './clocks.js';
 export type { Application } from './deployment.js';
-export { startOfRunMs } from './globals.js';
 export type { Process } from './host.js';
 export { freshMs, type Outcome } from './progress.js';
 export * from './run-applications.js';

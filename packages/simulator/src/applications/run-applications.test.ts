@@ -14,10 +14,6 @@ async function findingOf(work: (process: Process, stage: Stage) => unknown) {
   return finding;
 }
 
-it('lets a process clear a timer that it has never set', async () => {
-  expect(await findingOf(() => clearTimeout(0))).toBeUndefined();
-});
-
 it('lets a run of a schedule take the lock of the same name', async () => {
   const { signal } = new AbortController();
   const grantAfterPause = async (token: number, work: (granted: object) => unknown) => {

@@ -5,14 +5,17 @@ import { loadEngine } from '@synod/node/internal';
 import { ClusterRecorder } from '@synod/testing/simulation';
 import { explainRun, reductionOf } from '../failed-run.js';
 import { describeError, type LogListener, type ScriptReport, World } from '../world.js';
+import { replaceClocks } from './clocks.js';
 import { type Application, Deployment } from './deployment.js';
 import { injectFault, shutDown } from './faults.js';
 import { Globals } from './globals.js';
 import { Holders } from './holders.js';
 import { Progress } from './progress.js';
+import { replaceRandomness } from './randomness.js';
 import { type ApplicationScript, hostNameOf, progressMsOf } from './script.js';
 import { replaceSockets } from './sockets.js';
 import { replaceSystem } from './system.js';
+import { replaceTimers } from './timers.js';
 
 /** What the applications of one run share. */
 export interface Stage {
@@ -80,6 +83,9 @@ export async function runApplications(
     await nextTurn();
     replaceSystem(globals, deployment, recording);
     replaceSockets(globals, deployment);
+    replaceTimers(globals);
+    replaceClocks(globals, world);
+    replaceRandomness(globals);
     globals.install();
     await world.runUntil(run());
     // Wait one more turn of the event loop, so that Node.js reports the last unhandled rejections.
