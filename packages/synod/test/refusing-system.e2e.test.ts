@@ -20,7 +20,7 @@ it("a node works under Node's permission model, or refuses to start if that forb
   const node = [process.execPath, '--no-warnings', '--permission', '--allow-net', ...files];
   // Node.js forbids every sync under the model. A node cannot make its log durable then, and must not start.
   const result = new Subprocess([...node, program, directory, 'running', 'memoryUsage']).result();
-  await expect(result).rejects.toThrow(/SynodError: .*fsync API is disabled/);
+  await expect(result).rejects.toThrow(/SynodError: .*fsync API is disabled.*without --permission/);
 });
 
 it.concurrent.each([
