@@ -1,0 +1,124 @@
+/** Copies what a handler has thrown to plain data, with its causes, and makes errors of that data again. */
+import { CopyBudget } from '../state/copy-budget.js';
+import { copyPlain, plainSize } from '../state/plain-data.js';
+
+/** What was thrown, as plain data. It is stored in the log and in snapshots. */
+export type Thrown = Copy & {
+  /** The nearest come first. The list is flat, so a long chain stays within the maximum depth of plain data. */
+  readonly causes?: readonly Cause[];
+};
+
+/** The properties of an Error, or any other value. */
+type Copy = { readonly error: Readonly<Record<string, unknown>> } | { readonly value: unknown };
+
+/** A value that an error refers to, such as its `cause`, or an element of its `errors`. */
+type Cause = Copy & {
+  /** The error or array that has this value: 0 for what was thrown, and otherwise a position in `causes`, from 1. */
+  readonly holder: number;
+  /** The name of the property. */
+  readonly name: string;
+};
+
+/** Maximum size of the message of an error, of each of its properties, and of all its causes together, in bytes. */
+export const propertyBytesMax = 64 * 1024;
+/** Errors that indicate a bug. They keep their class and stack. */
+const bugs = [TypeError, ReferenceError, RangeError, SyntaxError];
+/** The properties in which JavaScript keeps causes. They are not enumerable. */
+const causeNames = ['cause', 'errors', 'error', 'suppressed'];
+/** The depth of a cause's copy, below that of the thrown value's copy. */
+const causeDepth = 2;
+
+/** Copies a thrown value. Properties that are too large or not plain data are left out. */
+export function copyThrown(thrown: unknown): Thrown {
+  const copy = copyOf(thrown, 0, (bytes) => bytes <= propertyBytesMax);
+  const causes = isError(thrown) ? causesOf(thrown) : [];
+  return causes.length === 0 ? copy : { ...copy, causes };
+}
+
+/** Returns a new error or value for each call. */
+export function restoreThrown(stored: Thrown): unknown {
+  const { causes = [], ...thrown } = copyPlain(stored, 'the error', -1) as Thrown;
+  const values = [thrown, ...causes].map(restore);
+  for (const [at, { holder, name }] of causes.entries())
+    define(Object(values[holder]), name, values[at + 1], Array.isArray(values[holder]));
+  return values[0];
+}
+
+function causesOf(thrown: Error): Cause[] {
+  const causes: Cause[] = [];
+  let bytesLeft = propertyBytesMax;
+  const fits = (bytes: number) => {
+    if (bytes > bytesLeft) return false;
+    bytesLeft -= bytes;
+    return true;
+  };
+  const holders = [{ holder: 0, owner: thrown as object, path: [thrown] as unknown[] }];
+  try {
+    for (const { holder, owner, path } of holders)
+      for (const [name, value] of referencesOf(owner)) {
+        if (path.includes(value)) continue;
+        if (!fits(plainSize({ holder, name, error: {} }))) return causes;
+        const isList = !Array.isArray(owner) && isErrorList(value);
+        causes.push({ holder, name, ...copyOf(isList ? [] : value, causeDepth, fits) });
+        if (isList || isError(value))
+          holders.push({ holder: causes.length, owner: value, path: [...path, value] });
+      }
+  } catch {
+    // A cause may be a Proxy that throws when it is inspected. The nearer causes are kept.
+  }
+  return causes;
+}
+
+/** Yields the elements of an array, or the properties of an error that the copy of its own data would lack. */
+function* referencesOf(owner: object): Generator<[name: string, value: unknown]> {
+  if (Array.isArray(owner)) for (const [at, value] of owner.entries()) yield [String(at), value];
+  else
+    for (const [name, { value, enumerable }] of Object.entries(Object.getOwnPropertyDescriptors(owner)))
+      if (enumerable ? isError(value) || isErrorList(value) : causeNames.includes(name))
+        yield [name.toWellFormed(), value];
+}
+
+/** @param fits - Returns whether there is room for a property of this size. */
+function copyOf(thrown: unknown, depth: number, fits: (bytes: number) => boolean): Copy {
+  const copy = (read: () => unknown): unknown => {
+    try {
+      // A copy takes at most about 30 times its `plainSize`, unless it has gaps between integer keys.
+      const made = copyPlain(read(), 'the error', depth, new CopyBudget('the error', 64 * propertyBytesMax));
+      return fits(plainSize(made)) ? made : undefined;
+    } catch {
+      return undefined;
+    }
+  };
+  if (!isError(thrown)) return { value: copy(() => displayed(thrown)) };
+  const name = copy(() => (thrown.name === 'Error' ? thrown.constructor.name : thrown.name));
+  const isBug = bugs.some((type) => thrown instanceof type);
+  const keys = new Set(['message', ...Object.keys(thrown), ...(isBug ? ['stack'] : [])]);
+  const properties = Array.from(keys, (key) => copy(() => ({ [key]: displayed(Reflect.get(thrown, key)) })));
+  return { error: Object.assign({}, ...properties, { name }) };
+}
+
+function restore(copy: Copy): unknown {
+  if ('value' in copy) return copy.value;
+  const error = new (bugs.find(({ name }) => name === copy.error.name) ?? Error)();
+  for (const [key, value] of Object.entries(copy.error)) define(error, key, value, key !== 'stack');
+  return error;
+}
+
+/** Does not assign, because assigning `name` or `message` throws if `Error.prototype` is frozen. */
+function define(owner: object, name: string, value: unknown, enumerable: boolean): void {
+  Object.defineProperty(owner, name, { value, enumerable, writable: true, configurable: true });
+}
+
+/** Under Jest, `instanceof Error` is false for the errors of Node.js, such as those of `node:assert`. */
+function isError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
+}
+
+function isErrorList(value: unknown): value is unknown[] {
+  return Array.isArray(value) && value.some(isError);
+}
+
+/** A message is only displayed, so it is kept even if it quotes half of a surrogate pair. */
+function displayed(value: unknown): unknown {
+  return typeof value === 'string' ? value.toWellFormed() : value;
+}
