@@ -175,13 +175,14 @@ export interface ClusterNode<Result> {
   requestSnapshot(): Promise<void>;
 
   /**
-   * Declares the state of this voter correct when no majority agrees on one, as after {@link StateDisputedError}. The
-   * node serves again, and the nodes with other states count as diverged. Does nothing if the node already serves.
+   * Declares the state of this voter correct when no majority agrees on one, as after {@link StateDisputedError}, or
+   * when only diverged voters agree. The node serves again, and the nodes with other states count as diverged. Does
+   * nothing if the node already serves.
    *
    * **If this state is the wrong one, acknowledged writes are lost**, so copy the data directories first.
    *
    * @throws `NotReadyError` if the states cannot be compared within 1.5 seconds, for example without a leader.
-   * @throws InvalidArgumentError on a learner, or if a majority has another state.
+   * @throws InvalidArgumentError on a learner, or if a majority with an unmarked voter has another state.
    */
   keepState(): Promise<void>;
 

@@ -72,6 +72,38 @@ describe.each(engineNames)('with %s', (engine) => {
     expect([await read('a'), await read('b')]).toEqual([2, 'STATE_DIVERGED']);
   });
 
+  it('the last unmarked voter is neither removed nor demoted, until another state is kept', async () => {
+    const { nodes, read, spoil } = await startCluster(engine);
+    const { members } = nodes.node('c');
+    await spoil('c');
+    await nodes.ended(members.remove('a'));
+    const refusal = { code: 'INVALID_ARGUMENT', message: expect.stringContaining('synod resync --keep') };
+    await expect(nodes.ended(members.remove('b'))).rejects.toMatchObject(refusal);
+    const demotion = members.execute({ type: 'set', id: 'b', role: 'learner' }, 3000);
+    await expect(nodes.ended(demotion)).rejects.toMatchObject(refusal);
+    await nodes.eventually(() => nodes.node('c').keepState());
+    await nodes.ended(members.remove('b'));
+    expect(await read('c')).toBe(52);
+  });
+
+  it('diverged voters that become a majority confirm their state only on request', async () => {
+    const { nodes, counter, restart, read, spoil } = await startCluster(engine, [...three, 'd', 'e']);
+    counter('d').total += 50;
+    await spoil('e');
+    for (const id of ['a', 'b']) await nodes.ended(nodes.node('c').members.remove(id));
+    restart('d');
+    await nodes.pass(12_000);
+    expect([await read('c'), await read('d'), await read('e')]).toEqual([
+      2,
+      'STATE_DIVERGED',
+      'STATE_DIVERGED',
+    ]);
+    expect(nodes.node('d').divergence?.message).toContain('synod resync --keep');
+    await nodes.eventually(() => nodes.node('d').keepState());
+    await nodes.pass(12_000);
+    expect([await read('c'), await read('d'), await read('e')]).toEqual(['STATE_DIVERGED', 52, 52]);
+  });
+
   it('a new node answers no read that contradicts the voters, and does not stop them', async () => {
     const { nodes, counter, restart, read } = await startCluster(engine, ['a'], 1000);
     counter('a').total = 77;
@@ -102,6 +134,8 @@ it.each<[string, Record<NodeId, string>, Record<NodeId, Standing>, string]>([
   ['two voters', { a: 'x', b: 'y' }, {}, 'disputed'],
   ['a learner or a removed node', { a: 'x', d: 'y' }, {}, 'unconfirmed'],
   ['an outvoted voter', { a: 'x', b: 'y' }, { b: 'diverged' }, 'unconfirmed'],
+  ['only outvoted voters', { b: 'y', c: 'y' }, { b: 'diverged', c: 'diverged' }, 'unconfirmed'],
+  ['an outvoted voter that another confirms', { a: 'x', b: 'y', c: 'y' }, { b: 'diverged' }, 'majority'],
   ['a choice', { a: 'x', b: 'y' }, { b: 'chosen' }, 'chosen'],
   ['two choices', { a: 'x', b: 'y' }, { a: 'chosen', b: 'chosen' }, 'disputed'],
   ['a choice against a majority', { a: 'x', b: 'y', c: 'x' }, { b: 'chosen' }, 'majority'],

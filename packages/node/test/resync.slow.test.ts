@@ -125,6 +125,18 @@ it('a resync is dropped if a voter that was not compared becomes the leader befo
   await cluster.expectTotal(2, ['a', 'b']);
 });
 
+it('a resync names the choice of a state if all voters have diverged', async () => {
+  const cluster = await Cluster.of('raft', three);
+  for (const id of three) await cluster.storages.get(id)?.incarnations.mark?.('diverged', '1');
+  for (const id of three) cluster.restart(id);
+  await cluster.pass(3000);
+  const refusals = await Promise.all(three.map((id) => cluster.resync(id).catch(String)));
+  expect(refusals.join()).toContain('synod resync --keep');
+  await cluster.eventually(() => cluster.node('a').keepState());
+  await cluster.pass(11_000);
+  await cluster.expectTotal(1, three);
+});
+
 describe('a wrong follower', () => {
   it('is repaired once a lagging voter has caught up, whose removal the refusal does not suggest', async () => {
     const cluster = await Cluster.of('raft', three);

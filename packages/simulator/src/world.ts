@@ -39,6 +39,11 @@ export type RuntimeRule =
   | 'removed nodes stay silent'
   /** Members that applied the same entries have the same state. */
   | 'equal states'
+  /**
+   * A node that has found its state to be wrong does not serve it again, whichever voters are removed. A voter with the
+   * correct state remains, and is never marked.
+   */
+  | 'wrong states stay out'
   /** Every state machine applies commands in ascending order, each once. */
   | 'commands in order'
   /** All replicas apply the same command at an index. */

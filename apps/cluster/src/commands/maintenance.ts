@@ -58,7 +58,10 @@ export function addResyncCommand(program: Command): void {
   addEndpointFlags(
     program.command('resync').description('replace the state of one node with a snapshot from the leader'),
   )
-    .option('--keep', 'instead, declare the state of this voter correct if no majority agrees on one')
+    .option(
+      '--keep',
+      'instead, declare the state of this voter correct if no majority agrees on one, or only diverged voters do',
+    )
     .addHelpText(
       'after',
       `

@@ -66,6 +66,6 @@ export class FirstComparison {
     if (comparison === undefined || own === undefined || comparison.index < (this.#indexMin ?? 0))
       return false;
     const voters = votersOf(driver.members.membership);
-    return comparison.isEvaluated || own === majorityDigest(comparison.digests, voters);
+    return comparison.isEvaluated || own === majorityDigest(comparison, voters);
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Decides what the digests of one comparison mean. Only voters decide, and a voter that is marked as diverged counts
- * only towards a majority. So neither a learner, an outvoted node nor silence can take a state out of service.
+ * only towards a majority that also has an unmarked voter. So neither a learner, an outvoted node nor silence can take
+ * a state out of service, and outvoted nodes cannot confirm each other after a change of members.
  */
 import type { NodeId } from '@synod/core';
 
@@ -23,8 +24,9 @@ export type Verdict =
   | { readonly type: 'disputed' };
 
 /** Returns the outcome of a comparison. */
-export function verdictOf({ digests, standings }: Reports, voters: readonly NodeId[]): Verdict {
-  const ofMajority = majorityDigest(digests, voters);
+export function verdictOf(reports: Reports, voters: readonly NodeId[]): Verdict {
+  const { digests, standings } = reports;
+  const ofMajority = majorityDigest(reports, voters);
   if (ofMajority !== undefined) return { type: 'majority', digest: ofMajority };
   const digestsOf = (standing: Standing) =>
     voters.flatMap((voter) => (standings.get(voter) === standing ? (digests.get(voter) ?? []) : []));
@@ -36,8 +38,15 @@ export function verdictOf({ digests, standings }: Reports, voters: readonly Node
     : { type: 'chosen', digest: chosen };
 }
 
-/** Returns the digest that a majority of the voters report, if there is one. */
-export function majorityDigest(digests: Reports['digests'], voters: readonly NodeId[]): string | undefined {
-  const ofVoters = voters.flatMap((voter) => digests.get(voter) ?? []);
-  return ofVoters.find((digest) => ofVoters.filter((other) => other === digest).length * 2 > voters.length);
+/** Returns the digest that a majority of the voters report, unless all of them are marked as diverged. */
+export function majorityDigest(
+  { digests, standings }: Reports,
+  voters: readonly NodeId[],
+): string | undefined {
+  const hasMajority = (digest: string) =>
+    voters.filter((voter) => digests.get(voter) === digest).length * 2 > voters.length;
+  return voters
+    .filter((voter) => standings.get(voter) !== 'diverged')
+    .flatMap((voter) => digests.get(voter) ?? [])
+    .find(hasMajority);
 }

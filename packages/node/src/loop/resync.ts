@@ -108,7 +108,7 @@ export async function keepState(
     if (!stateCheck.canCompare && applied.index >= applied.divergence.index) return divergence.end();
     const { comparison } = stateCheck;
     if (comparison?.isEvaluated && comparison.index >= applied.divergence.index) {
-      const ofMajority = majorityDigest(comparison.digests, voters);
+      const ofMajority = majorityDigest(comparison, voters);
       if (ofMajority !== undefined && ofMajority !== comparison.digests.get(id))
         throw new InvalidArgumentError(
           `the state of ${id} cannot be kept, because a majority of the voters agrees on another one: repair ${id} instead`,
@@ -134,16 +134,17 @@ function findObstacle(
 ): string | undefined {
   const { id } = driver.status();
   if (comparison === undefined) return notCompared;
-  const { index, digests } = comparison;
+  const { index, digests, standings } = comparison;
   const voters = votersOf(driver.members.membership);
   const missing = voters.filter((voter) => !digests.has(voter));
-  const ofMajority = majorityDigest(digests, voters);
+  const ofMajority = majorityDigest(comparison, voters);
   if (ofMajority === undefined && missing.length > 0)
     return missing.includes(id) ? notCompared : describeMissing(missing, connected, leader);
   if (index < indexMin || !digests.has(leader)) return notCompared;
-  if (verdictOf(comparison, voters).type === 'disputed')
+  const haveAllDiverged = voters.every((voter) => standings.get(voter) === 'diverged');
+  if (haveAllDiverged || verdictOf(comparison, voters).type === 'disputed')
     return 'no majority agrees on a state: choose one with "synod resync --keep" (node.keepState()) first';
-  if (ofMajority !== undefined && ofMajority !== digests.get(leader))
+  if (ofMajority === undefined ? standings.get(leader) === 'diverged' : ofMajority !== digests.get(leader))
     return `the state of the leader ${leader} differs from that of the majority: try again when another node is leader`;
   return undefined;
 }

@@ -33,7 +33,7 @@ export interface NodeMembers {
 
   /**
    * Removes a node, unless it was removed before. The node need not be running. If it is running, close it after the
-   * removal.
+   * removal. The last voter whose state has not diverged cannot be removed: see `ClusterNode.keepState`.
    */
   remove(id: NodeId, options?: MemberOptions): Promise<readonly ClusterMember[]>;
 

@@ -10,6 +10,7 @@ import type { RuntimeNode } from '../runtime-node.js';
 import { type DeployChecks, textOf } from './deploy-checks.js';
 import type { DeployFaultKind, DeployRoundKind } from './deploy-script.js';
 import { LostDisks } from './lost-disks.js';
+import { removeCorrectVoters, type WrongStates } from './wrong-states.js';
 
 type List = readonly NodeId[];
 
@@ -20,6 +21,7 @@ const completionMsMax = 20_000;
 export class DeployOperator {
   readonly #cluster: RuntimeCluster;
   readonly #checks: DeployChecks;
+  readonly #wrongStates: WrongStates;
   readonly #faultKinds: readonly DeployFaultKind[];
   /** The faults that have not ended yet. */
   #faults: Promise<void>[] = [];
@@ -30,11 +32,13 @@ export class DeployOperator {
   constructor(
     cluster: RuntimeCluster,
     checks: DeployChecks,
+    wrongStates: WrongStates,
     faults: readonly DeployFaultKind[],
     random: Random,
   ) {
     this.#cluster = cluster;
     this.#checks = checks;
+    this.#wrongStates = wrongStates;
     this.#faultKinds = faults;
     this.#list = checks.voters;
     this.#random = random;
@@ -63,6 +67,7 @@ export class DeployOperator {
     checks.beginRound();
     this.#cluster.world.log('', () => `round: ${kind}`);
     if (kind === 'lostDisks') return await this.#loseDisks();
+    if (kind === 'divergence') return await this.#diverge();
     if (kind === 'manual' && voters.length > 1) return await this.#removeByHand();
     if (kind === 'wipe' && voters.length > 1) return await this.#wipe();
     // Keep one current voter in every list, because a list of only empty nodes could found a second cluster.
@@ -125,8 +130,7 @@ export class DeployOperator {
     cluster.members = cluster.nodes.filter(({ id, isOff }) => list.includes(id) || !isOff);
     const empty = nodes.filter(({ id }) => !this.#checks.admitted.has(id));
     for (const node of nodes) {
-      if (this.#faultKinds.length > 0 && random.chance(0.5))
-        this.#faults.push(this.#injectFault(pick(random, this.#faultKinds), random.fork(`${world.nowUs}`)));
+      this.#maybeInjectFault();
       await this.#stop(node);
       await world.pause(pick(random, [0, 50, 500]));
       // An empty node refuses to start with a list that does not name it.
@@ -148,6 +152,13 @@ export class DeployOperator {
     node.isOff = true;
     await node.close();
     node.crash();
+  }
+
+  #maybeInjectFault(): void {
+    const random = this.#random;
+    if (this.#faultKinds.length === 0 || !random.chance(0.5)) return;
+    const kind = pick(random, this.#faultKinds);
+    this.#faults.push(this.#injectFault(kind, random.fork(`${this.#cluster.world.nowUs}`)));
   }
 
   async #injectFault(kind: DeployFaultKind, random: Random): Promise<void> {
@@ -247,6 +258,25 @@ export class DeployOperator {
     await new LostDisks(this.#cluster, checks, this.#random).run();
     // A founder may never be admitted: it may have lost a disk that others have recorded, or too many founders have left.
     await this.#settle(checks.voters.filter((id) => checks.admitted.has(id)));
+  }
+
+  async #diverge(): Promise<void> {
+    const checks = this.#checks;
+    // Fewer than three voters cannot outvote one of them.
+    while (checks.voters.length < 3) {
+      const list = this.#drawList(pick(this.#random, checks.voters));
+      if (list.length < 3) continue;
+      await this.#roll(list, this.#order(list));
+      await this.#finish(list);
+    }
+    checks.hasOpenRequests = true;
+    await removeCorrectVoters(this.#cluster, this.#wrongStates, {
+      voters: this.#shuffled(this.#nodesOf(checks.voters)),
+      random: this.#random,
+      beforeRequest: () => this.#maybeInjectFault(),
+    });
+    await this.#endFaults();
+    await this.#settle(checks.voters);
   }
 
   #nodesOf(list: List): readonly RuntimeNode[] {

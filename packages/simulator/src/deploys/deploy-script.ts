@@ -32,7 +32,12 @@ export type DeployRoundKind =
    * Changes the members through the API instead, and wipes disks meanwhile. It must be the last round, because it may
    * leave ids that no disk can use any more.
    */
-  | 'lostDisks';
+  | 'lostDisks'
+  /**
+   * Gives a minority of the voters a wrong state, and then tries to remove or demote all the others. It must be the last
+   * round, because it may leave learners.
+   */
+  | 'divergence';
 
 const roundKinds: readonly [DeployRoundKind, ...DeployRoundKind[]] = [
   'deploy',
@@ -73,6 +78,7 @@ export function drawDeployScript(
   // Earlier rounds use up the nodes that have never met the others, so at most one comes before `lostDisks`.
   if (random.chance(0.4))
     rounds.splice(pick(random, [0, 0, 1]), rounds.length, { kind: 'lostDisks', seed: random.uint32() });
+  else if (random.chance(0.3)) rounds.splice(-1, 1, { kind: 'divergence', seed: random.uint32() });
   return { seed, nodes: options.nodes ?? nodes, rounds, faults: options.faults ?? faults };
 }
 
@@ -88,7 +94,7 @@ export function parseDeployScript(json: string): DeployScript {
     seed: parseInteger(seed, 'seed', 0),
     nodes: parseInteger(nodes, 'nodes', 1, 5),
     rounds: parseArray(rounds, 'rounds').map((round) => ({
-      kind: parseChoice(round.kind, 'the kind of a round', [...roundKinds, 'lostDisks']),
+      kind: parseChoice(round.kind, 'the kind of a round', [...roundKinds, 'lostDisks', 'divergence']),
       seed: parseInteger(round.seed, 'the seed of a round', 0),
     })),
     faults: parseArray(faults, 'faults').map((kind) => parseChoice(kind, 'a fault', deployFaultKinds)),

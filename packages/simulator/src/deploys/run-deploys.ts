@@ -10,6 +10,7 @@ import { type ScriptReport, World } from '../world.js';
 import { DeployChecks } from './deploy-checks.js';
 import { DeployOperator } from './deploy-operator.js';
 import type { DeployScript } from './deploy-script.js';
+import { WrongStates } from './wrong-states.js';
 
 /** `RuntimeCluster` adds two spare nodes to this number, so the operator has seven machines. */
 const machinesWithoutSpares = 5;
@@ -37,7 +38,13 @@ export async function runDeploys<Message extends EngineMessage, State extends St
   await Promise.all([loadEngine('raft'), loadEngine('paxos')]);
   const world = new World(options.log);
   const random = new Random(script.seed);
-  const cluster = new RuntimeCluster(subject, world, random.fork('runtime'), machinesWithoutSpares);
+  const wrongStates = new WrongStates();
+  const cluster = new RuntimeCluster(
+    wrongStates.injectInto(subject),
+    world,
+    random.fork('runtime'),
+    machinesWithoutSpares,
+  );
   cluster.haveMembersChanged = true;
   for (const node of cluster.nodes) node.isOff = true;
   // Of two nodes, the one with the smaller id opens the connection. Vary the ids of the founders, so that a sole
@@ -45,7 +52,7 @@ export async function runDeploys<Message extends EngineMessage, State extends St
   const first = random.integer(0, cluster.nodes.length - script.nodes + 1);
   const founders = cluster.nodes.slice(first, first + script.nodes).map(({ id }) => id);
   const checks = new DeployChecks(cluster, founders);
-  const operator = new DeployOperator(cluster, checks, script.faults, random.fork('founding'));
+  const operator = new DeployOperator(cluster, checks, wrongStates, script.faults, random.fork('founding'));
   const run = async () => {
     world.spawn(checkRepeatedly(cluster, checks));
     const working = Array.from({ length: clients }, (_, at) =>

@@ -6,12 +6,11 @@ type Remedy = readonly [severity: Symptom['severity'], effect: string, next: str
 
 /** Returns the remedies for such problems in the status of a node, by code. */
 export function doubtRemedies({ id, addresses }: NodeStatusDocument): Readonly<Record<string, Remedy>> {
-  const keep = addresses.client === '' ? 'call keepState()' : 'run "synod resync --keep --endpoint URL"';
   return {
     STATE_DISPUTED: [
       'critical',
       `${id} refuses clients, because either state can be the wrong one.`,
-      `Start all voters. Fix the cause, and restart the nodes. If no majority agrees then, copy the data directories, and ${keep} for the voter whose state you want to keep.`,
+      `Start all voters. Fix the cause, and restart the nodes. If no majority agrees then, copy the data directories, and ${keepAdvice(addresses)} for the voter whose state you want to keep.`,
     ],
     SEED_MISMATCH: [
       'critical',
@@ -34,4 +33,9 @@ export function doubtRemedies({ id, addresses }: NodeStatusDocument): Readonly<R
       `Let a node with a new id and an empty directory join the recovered node, in place of ${id}.`,
     ],
   };
+}
+
+/** Says how to declare the state of a node correct. */
+export function keepAdvice({ client }: NodeStatusDocument['addresses']): string {
+  return client === '' ? 'call keepState()' : 'run "synod resync --keep --endpoint URL"';
 }

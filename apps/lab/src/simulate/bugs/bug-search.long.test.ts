@@ -13,6 +13,10 @@ import { bugNamed } from './planted-bug.js';
 
 const runtime = { runtime: true, engine: 'raft' } as const;
 const admissionBugs = { 'uncommitted-assignment-admits': /one disk/, 'records-admit': /one disk/ };
+const divergenceBugs = {
+  'diverged-voters-confirm': /wrong states stay out/,
+  'last-correct-voter-removed': /wrong states stay out/,
+};
 /** The flags of each simulation, its options, and the rule that each bug must violate. */
 const searches: readonly [string, RunOptions, Record<string, RegExp>][] = [
   [
@@ -77,9 +81,10 @@ const searches: readonly [string, RunOptions, Record<string, RegExp>][] = [
       'list-without-its-nodes': /agreed voters/,
       'list-applied-again': /lists apply once/,
       ...admissionBugs,
+      ...divergenceBugs,
     },
   ],
-  ['--deploys --bugs', { deploys: true, engine: 'paxos' }, admissionBugs],
+  ['--deploys --bugs', { deploys: true, engine: 'paxos' }, { ...admissionBugs, ...divergenceBugs }],
 ];
 /** Ten times what the slowest search needs, so that the speed of the machine does not decide. */
 const cpuSecondsMax = 600;

@@ -1,6 +1,6 @@
 /**
- * Planted bugs in the code that founds a cluster, admits nodes, and changes the voters according to the `peers` option.
- * The simulation of deploys must find every one.
+ * Planted bugs in the code that founds a cluster, admits nodes, and changes the voters according to the `peers` option
+ * or after a divergence. The simulation of deploys must find every one.
  */
 import { inNode, type PlantedBug } from '../bugs/planted-bug.js';
 
@@ -45,5 +45,15 @@ export const deployBugs: readonly PlantedBug[] = [
     file: 'node/identity/admission.ts',
     from: '(this.isFounder && this.acceptances >= this.acceptancesNeeded)',
     to: 'this.acceptances >= (this.isFounder ? this.acceptancesNeeded : Math.floor(this.#others.size / 2) + 1)',
+  }),
+  inNode('diverged-voters-confirm', 'accepts a majority of voters that have all diverged (once in Synod)', {
+    file: 'node/applying/verdict.ts',
+    from: ".filter((voter) => standings.get(voter) !== 'diverged')",
+    to: '',
+  }),
+  inNode('last-correct-voter-removed', 'removes the last voter that has not diverged (once in Synod)', {
+    file: 'node/members/member-change.ts',
+    from: 'checkUnmarkedVoter(own, voters, able);',
+    to: '',
   }),
 ];

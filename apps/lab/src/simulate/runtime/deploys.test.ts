@@ -40,6 +40,20 @@ it.each(['raft', 'paxos'] as const)(
 );
 
 it.each([
+  ['raft', 5],
+  ['paxos', 3],
+] as const)(
+  'removals after a divergence violate no rule with %s and %i voters',
+  async (engine, nodes) => {
+    const script = JSON.stringify({ seed: 1, nodes, rounds: [{ kind: 'divergence', seed: 1 }], faults: [] });
+    const { result, explanation } = await deploySimulation({ deploys: true, engine }).parse(script).run();
+    expect(result.rule, explanation).toBeUndefined();
+    expect(Object.keys(result.coverage)).toContain('last correct voter kept');
+  },
+  60_000,
+);
+
+it.each([
   ['a node becomes the only voter before its join is confirmed', 'paxos', 583004256, 1, 1539219128],
   ['one of five founders loses its disk during the first start', 'raft', 583003399, 5, 707403256],
   ['a wiped node is refused while it saves its admission', 'raft', 611001228, 3, 2470351382],
