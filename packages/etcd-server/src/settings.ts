@@ -1,5 +1,5 @@
 /** Derives a server's quota, size limits and features from its settings. */
-import { memoryLimit } from '@synod/node/internal';
+import { memoryLimit } from '@synod/core/toolkit';
 import { defaultTransportLimits, type TransportLimits } from '@synod/transport-ws';
 
 /** Size limits under which every accepted request can be replicated. */

@@ -27,7 +27,7 @@ await writeFile(
     const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
     const semiSpace = Math.round((space.space_used_size + space.space_available_size) / 2 ** 20);
     const real = getHeapStatistics().heap_size_limit / 2 ** 20 - 3 * semiSpace;
-    const { heapLimit } = await import('${new URL('../../dist/internal.js', import.meta.url)}');
+    const { heapLimit } = await import('${new URL('../../../core/dist/toolkit.js', import.meta.url)}');
     console.log(JSON.stringify({ real, found: heapLimit() / 2 ** 20 }));
   }`,
 );

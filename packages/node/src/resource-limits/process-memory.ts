@@ -1,38 +1,17 @@
 /** Compares the memory of this process with its two limits: that of V8's heap, and that of the container or machine. */
 import { readFileSync } from 'node:fs';
-import { totalmem } from 'node:os';
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { isMainThread } from 'node:worker_threads';
+import { heapLimit, memoryLimit } from '@synod/core/toolkit';
 import type { MemoryGauge } from '../contracts/platform.js';
 import { formatBytes } from '../settings/units.js';
-import { oldGenerationLimit } from './heap-generations.js';
 
 /** Prevents flapping: a shortage that begins at 60 % of a limit, for example, ends only below 55 %. */
 const hysteresis = 0.05;
 let shared: MemoryGauge | undefined;
-let heapBytes: number | undefined;
 let usableBytes: number | undefined;
-
-/** Returns the memory that this process may use, in bytes: the limit of its cgroup, or else all of the machine's. */
-export function memoryLimit(): number {
-  return Math.min(
-    process.constrainedMemory?.() || Number.POSITIVE_INFINITY,
-    totalmem() || Number.POSITIVE_INFINITY,
-  );
-}
-
-/**
- * Returns the limit of this thread's heap for long-lived objects, in bytes. Node.js derives its default from the memory
- * limit.
- */
-export function heapLimit(): number {
-  // Bun has no generations of fixed size.
-  if ('bun' in process.versions) return getHeapStatistics().heap_size_limit;
-  heapBytes ??= oldGenerationLimit(memoryLimit());
-  return heapBytes;
-}
 
 /**
  * Returns the size of a memory budget, in bytes: `share` times the usable memory, but at most `bytesMax`. The usable

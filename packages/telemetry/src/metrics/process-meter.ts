@@ -1,6 +1,7 @@
 /** Metrics of the process, under the names that Prometheus clients commonly use. */
 import { readdirSync } from 'node:fs';
-import { descriptorLimit, heapLimit, memoryLimit, memoryUsage } from '@synod/node/internal';
+import { heapLimit, memoryLimit } from '@synod/core/toolkit';
+import { descriptorLimit, memoryUsage } from '@synod/node/internal';
 import { Histogram, type MetricValues } from './format.js';
 
 /** Interval of the timer whose delay is measured, in milliseconds. */
