@@ -395,13 +395,16 @@ export class RuntimeNode {
       hasFaults: () => !this.#cluster.haveFaultsEnded,
       report: (rule, message) => world.fail(rule, `${id}: ${message}`),
     });
+    const checked = checkingOrder(storage, (message) => world.fail('saves in order', `${id}: ${message}`));
+    const { file } = disk;
+    if (file !== undefined) checked.recover = () => file.opened(storage.recover());
     return {
       clock,
       defer,
       scheduler: new Scheduler(clock, defer),
       transport: transport ?? network,
       random: random.fork('node'),
-      storage: checkingOrder(storage, (message) => world.fail('saves in order', `${id}: ${message}`)),
+      storage: checked,
       ...(addresses && { network: addresses.listen(machine, this.address) }),
     };
   }
@@ -417,6 +420,7 @@ export class RuntimeNode {
     let own: InternalNode<unknown> | undefined;
     const stateMachine = new WatchedStateMachine(workload.inspect?.(machine, this.id) ?? machine, {
       node: this.id,
+      file: this.machine.disk.file,
       // A node that runs alone has its own log, so do not compare its commands with those of the other nodes.
       commands: this.isAlone ? new AppliedCommands() : commands,
       isClosed: () => (this.state !== 'up' || this.open?.node !== own) && own?.state === 'closed',
@@ -445,7 +449,8 @@ export class RuntimeNode {
     const isRotten = this.state !== 'starting' && this.#cluster.damaged.has(this) && isCorruption(error);
     // Each excuse needs a fault that hit this process, and permits only the stop: the node must then start again,
     // recover, and have every applied command.
-    const isExplained = this.#handleThrow(error) || this.machine.disk.errors.wereMet || isRotten;
+    const isExplained =
+      this.#handleThrow(error) || this.#handleKeptFile(error) || this.machine.disk.errors.wereMet || isRotten;
     const isFull = code === 'STORAGE_FULL' && this.machine.wasDiskFull;
     this.crash();
     // A misconfigured node should stop with one of these two codes, because they tell the operator what is wrong.
@@ -475,6 +480,16 @@ export class RuntimeNode {
     if (at !== undefined && error instanceof Error)
       world.fail('state machine contract', `${this.id}: ${error.message}`);
     return false;
+  }
+
+  /** Reacts as an operator if the start was refused to protect the machine's file. Returns whether that was right. */
+  #handleKeptFile(error: unknown): boolean {
+    const { file } = this.machine.disk;
+    if (file?.explains(error) !== true) return false;
+    this.#cluster.world.reach('kept state refused');
+    // After a start on a wrong disk, the operator keeps the file and inserts the right disk.
+    if (!this.isMisconfigured) file.moveAway();
+    return true;
   }
 
   #onEvent({ event }: NodeEvent): void {

@@ -29,7 +29,7 @@ export type RuntimeRule =
   | 'saves in order'
   /** After a bit on its disk was flipped, a storage reports the damage or returns the same data as before. */
   | 'damage detected'
-  /** Damage to the log or the snapshot of a minority is repaired without an operator. */
+  /** Damage to the log or the snapshot of a minority is repaired. An operator only moves a kept state away. */
   | 'damage repaired'
   /** The answers of all clients are consistent, for example linearizable. */
   | 'history'
@@ -46,6 +46,8 @@ export type RuntimeRule =
   | 'wrong states stay out'
   /** Every state machine applies commands in ascending order, each once. */
   | 'commands in order'
+  /** A state that outlives its process is replaced before a command is applied to it, and only if the log can rebuild it. */
+  | 'kept state'
   /** All replicas apply the same command at an index. */
   | 'equal commands'
   /** The runtime does not change a state machine after `close()`. */

@@ -64,6 +64,8 @@ const searches: readonly [string, RunOptions, Record<string, RegExp>][] = [
       'tail-cut-at-damage': /damage detected/,
       'held-write-overtaken': /saves in order/,
       'damaged-node-votes': /equal commands/,
+      'kept-state-not-cleared': /kept state/,
+      'kept-state-destroyed': /kept state/,
       'other-epoch-believed': /hosts keep running/,
     },
   ],

@@ -34,6 +34,16 @@ const bugs: readonly PlantedBug[] = [
     from: 'if (reads.length > 0) this.parts.reads.ready(reads);',
     to: "if (committed.length > 0) this.parts.driver.step({ type: 'applied', through: committed.at(-1).index }); this.parts.reads.ready(reads);",
   }),
+  inNode('kept-state-not-cleared', 'applies the whole log to the state that a file has kept', {
+    file: 'node/applying/kept-state.ts',
+    from: 'if (mustClear) clear(keptState);',
+    to: '',
+  }),
+  inNode('kept-state-destroyed', 'replaces a kept state although the log has lost some of its commands', {
+    file: 'node/applying/kept-state.ts',
+    from: 'if (stored.damage !== undefined)',
+    to: 'if (stored.damage !== undefined) return; if (false)',
+  }),
   inNode('read-without-barrier', 'answers reads without waiting for their barrier', {
     file: 'node/calls/reads.ts',
     from: "engine.step({ type: 'read', context, mode });",
@@ -258,6 +268,8 @@ export const runtimeBugs = withFaults(bugs, 5, {
   'held-write-overtaken': ['fullDisk', 'fullDisks', 'slowDisk'],
   'other-epoch-believed': ['otherEpoch'],
   'refusal-believed': ['otherEpoch'],
+  'kept-state-not-cleared': ['kill', 'restart', 'powerLoss'],
+  'kept-state-destroyed': ['lostData'],
   'short-log-accepted': ['lostData'],
   'damage-forgotten': ['lostData'],
   'damaged-node-votes': ['lostData'],
