@@ -16,6 +16,11 @@ const siteBytesMax = 25 * 1024 * 1024;
 /** What users type, and the page that must be among the first three hits. If one fails, change headings or ranking. */
 const searches = {
   install: '/guide/getting-started',
+  'link shortener': '/guide/tutorial-raft',
+  'raft tutorial': '/guide/tutorial-raft',
+  'log shipping': '/guide/tutorial-delivery',
+  'balance three servers': '/guide/tutorial-balancer',
+  'lock service': '/guide/tutorial',
   windows: '/guide/tools',
   cron: '/guide/cron-jobs',
   'how to run a scheduled task only once': '/guide/cron-jobs',

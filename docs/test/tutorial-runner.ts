@@ -5,8 +5,8 @@
  * - "In `NAME`" before a `diff` block changes that file. The old lines of the block must occur in it exactly once.
  * - An `sh` block runs its `node` and `npx` commands in order, and each must succeed. A command that ends with the
  *   comment `# in its own terminal` keeps running. Only the packages that `npm install` names can be imported.
- * - A `text` block must equal what the commands since the previous `text` block have printed. If all of them keep
- *   running, or there are none, the runner waits until the terminals have printed each of its lines.
+ * - A `text` block must equal what the commands since the previous `text` block have printed. If those that have ended
+ *   printed nothing, the runner waits until the terminals have printed each line of the block.
  * - `<!-- varies PATTERN -->` before a `text` block exempts the matches of that regular expression from the comparison.
  * - "Stop `COMMAND` with Ctrl-C" takes one or more commands, and "Stop all programs with Ctrl-C" ends every terminal.
  * - "Delete the folder `NAME`".
@@ -58,8 +58,8 @@ export class Reader {
   readonly #files = new Map<string, string>();
   /** By command. `seen` is the length of the output that an earlier step has caused. */
   readonly #terminals = new Map<string, { readonly program: Subprocess; seen: number }>();
-  /** Output of the commands that have ended since the last `text` block; undefined if there are none. */
-  #printed: string | undefined;
+  /** Output of the commands that have ended since the last `text` block. */
+  #printed = '';
 
   constructor(folder: string, ports: ReadonlyMap<string, string>) {
     this.folder = folder;
@@ -78,6 +78,11 @@ export class Reader {
     if (program === 'npx')
       return new Subprocess([installed(`.bin/${words[0]}`), ...words.slice(1)], { cwd: this.folder });
     throw new Error(`the command "${command}" is unknown: a tutorial runs node, npx and npm install`);
+  }
+
+  /** Returns the program that a command has started in its own terminal. */
+  terminalOf(command: string): Subprocess {
+    return this.#terminals.get(command)?.program ?? expect.unreachable(`${command} was not started`);
   }
 
   /** Executes the instructions in the text of a step, and then its block. */
@@ -125,7 +130,7 @@ export class Reader {
       expect(this.#terminals.get(command)?.program.isRunning, `${command} is still running`).not.toBe(true);
       this.#terminals.set(command, { program: this.start(command), seen: 0 });
     } else {
-      this.#printed = (this.#printed ?? '') + (await this.start(command).result());
+      this.#printed += await this.start(command).result();
     }
   }
 
@@ -145,9 +150,8 @@ export class Reader {
   async #expect(shown: string, varying = '(?!)'): Promise<void> {
     const comparable = (text: string) => text.replace(new RegExp(varying, 'gm'), '…').trim();
     const printed = this.#printed;
-    this.#printed = undefined;
-    if (printed !== undefined)
-      return expect(comparable(this.#withShownPorts(printed))).toBe(comparable(shown));
+    this.#printed = '';
+    if (printed !== '') return expect(comparable(this.#withShownPorts(printed))).toBe(comparable(shown));
 
     const terminals = [...this.#terminals.values()];
     const output = () => terminals.map(({ program, seen }) => program.output.slice(seen)).join('\n');
@@ -166,7 +170,7 @@ export class Reader {
     // What the others print from now on is the result of this step.
     for (const terminal of this.#terminals.values()) terminal.seen = terminal.program.output.length;
     for (const command of named.length > 0 ? named : [...this.#terminals.keys()]) {
-      const { program } = this.#terminals.get(command) ?? expect.unreachable(`${command} was not started`);
+      const program = this.terminalOf(command);
       this.#terminals.delete(command);
       if (!program.isRunning) await program.result();
       await program.stop('SIGINT');

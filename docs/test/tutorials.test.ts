@@ -1,10 +1,31 @@
 /** Follows each tutorial, and the first steps of the READMEs, from an empty folder. */
 import { cleanUp } from '@synod/testing/internal/processes';
-import { afterEach, it } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import { followTutorial } from './tutorial-runner.js';
 
 afterEach(cleanUp);
 
-it.each(['docs/guide/tutorial.md'])('every step of %s prints what the page shows', async (page) => {
-  await followTutorial(page);
+it.each(['docs/guide/tutorial-raft.md', 'docs/guide/tutorial-balancer.md', 'docs/guide/tutorial.md'])(
+  'every step of %s prints what the page shows',
+  { timeout: 300_000 },
+  async (page) => {
+    await followTutorial(page);
+  },
+);
+
+it('the log shipper works as its tutorial shows, and when either end is killed during a transfer', async () => {
+  const reader = await followTutorial('docs/guide/tutorial-delivery.md');
+  const stored = async () => Number(/web: (\d+)/.exec(await reader.start('node check.mjs').result())?.[1]);
+  for (const [round, command] of ['node collector.mjs', 'node shipper.mjs web'].entries()) {
+    const before = 900 + round * 3000;
+    await reader.start(`node log.mjs web ${before + 1} ${before + 3000}`).result();
+    await expect.poll(stored).toBeGreaterThan(before);
+    const program = reader.terminalOf(command);
+    await program.stop('SIGKILL');
+    program.start();
+    await expect.poll(stored, { interval: 500 }).toBeGreaterThanOrEqual(before + 3000);
+  }
+  expect(await reader.start('node check.mjs').result()).toContain(
+    'web: 6900 lines, each once and in order: true',
+  );
 });
