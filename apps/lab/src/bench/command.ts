@@ -23,7 +23,7 @@ import { paxos, raft } from './packages/engines.js';
 import { compareEtcdClients, etcd3Peer } from './packages/etcd-client.js';
 import { integrity } from './packages/integrity.js';
 import { compareProxies, proxyPeers } from './packages/proxy.js';
-import { calls } from './packages/typed-calls.js';
+import { calls } from './calls/compare-calls.js';
 import { measureTransport } from './transport.js';
 
 interface Flags {

@@ -5,8 +5,8 @@
 import { reservePorts } from '@synod/testing/internal/processes';
 import { createWebSocketServer, createWebSocketTransport, typedCalls } from '@synod/transport-ws';
 import { createWebSocketClient } from '@synod/transport-ws/client';
-import { connectBirpc, connectCapnWeb, connectSocketIo, methods, order, type Service } from './call-peers.js';
-import type { Comparison, Repeat } from './comparison.js';
+import { connectBirpc, connectCapnWeb, connectSocketIo, methods, order, type Service } from './peers.js';
+import type { Comparison, Repeat } from '../packages/comparison.js';
 
 /** The RPC benchmark. The time per call includes the work of both the caller and the receiver. */
 export const calls: Comparison = {
