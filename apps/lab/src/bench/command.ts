@@ -5,6 +5,7 @@ import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { Command } from 'commander';
 import { parseSeconds, someOf } from '../flags.js';
 import { alignedTable, type Row } from '../measuring.js';
+import { callPeers, compareCalls } from './calls/compare-calls.js';
 import { measureEmbedded } from './embedded.js';
 import { measureEngines } from './engine.js';
 import { measureBesideEtcd, measureLargeStore } from './etcd.js';
@@ -23,7 +24,6 @@ import { paxos, raft } from './packages/engines.js';
 import { compareEtcdClients, etcd3Peer } from './packages/etcd-client.js';
 import { integrity } from './packages/integrity.js';
 import { compareProxies, proxyPeers } from './packages/proxy.js';
-import { calls } from './calls/compare-calls.js';
 import { measureTransport } from './transport.js';
 
 interface Flags {
@@ -81,7 +81,10 @@ const parts: Readonly<Record<string, Part>> = {
   core: withPeers('core', core),
   raft: withPeers('raft', raft),
   paxos: withPeers('paxos', paxos),
-  calls: withPeers('transport-ws', calls),
+  calls: {
+    title: `@synod/transport-ws, socket.io and ${callPeers.join(', ')}, installed temporarily: processor time of both ends for a call or item, and of the server for each delivered change`,
+    measure: compareCalls,
+  },
   clients: {
     title: 'Idle clients of a server of @synod/transport-ws',
     measure: async () => [await measureIdleClients()],
@@ -110,7 +113,7 @@ export const command = new Command('bench')
   .option('--only <parts>', `comma-separated: ${names.join(', ')}`, someOf(names), defaultNames)
   .option('--data <dir>', 'directory for durable data, on the disk to measure', os.tmpdir())
   .option('--etcd <program>', 'the etcd to compare with (default: the one in the PATH, if any)')
-  .option('--rows <texts...>', 'in growth: only the rows whose package or item contains one of the texts')
+  .option('--rows <texts...>', 'in growth and calls: only the rows whose names contain one of the texts')
   .option('--out <file>', 'also writes the tables to a file, as Markdown')
   .option('--json <file>', 'also writes the results to a file')
   .addHelpText('after', '\nExample:\n  $ npm run bench -- --only engine,embedded --seconds 5')

@@ -8,13 +8,15 @@ export interface BenchOptions {
   readonly durationMs: number;
   /** The program `etcd`, if the user has named one. */
   readonly etcd?: string | undefined;
-  /** `growth` measures only the rows whose package or item contains one of these texts. Default: all. */
+  /** `growth` and `calls` measure only the rows whose names contain one of these texts. Default: all. */
   readonly rows?: readonly string[] | undefined;
 }
 
 /** The results of one candidate (one of the implementations being compared) over all rounds. */
 export interface Turns<Candidate, Round> {
   readonly candidate: Candidate;
+  /** The result of each round. */
+  readonly rounds: readonly Round[];
   /** Returns the median over all rounds of the number that `figure` reads from a round's result. */
   median(figure: (round: Round) => number): number;
   /**
@@ -37,6 +39,7 @@ export async function takeTurns<Candidate, Round>(
   }
   return measured.map(({ candidate, rounds }) => ({
     candidate,
+    rounds,
     median: (figure) => median(rounds.map(figure)),
     ofFirst(figure, share = 0.5) {
       const firsts = measured[0]?.rounds.map(figure) ?? [];

@@ -1,83 +1,117 @@
 /**
- * Compares the typed calls of `@synod/transport-ws` with birpc over `ws`, socket.io and Cap'n Web. Both ends run in this
- * process, over loopback.
+ * Compares the calls, streams and live views of `@synod/transport-ws` with those of other libraries, over loopback. Each
+ * candidate has a process for its server and one for its clients, so that none shares its heap or compiled code.
  */
-import { reservePorts } from '@synod/testing/internal/processes';
-import { createWebSocketServer, createWebSocketTransport, typedCalls } from '@synod/transport-ws';
-import { createWebSocketClient } from '@synod/transport-ws/client';
-import { connectBirpc, connectCapnWeb, connectSocketIo, methods, order, type Service } from './peers.js';
-import type { Comparison, Repeat } from '../packages/comparison.js';
+import { fileURLToPath } from 'node:url';
+import { reservePorts, Subprocess } from '@synod/testing/internal/processes';
+import { median, type Row, times } from '../../measuring.js';
+import { type BenchOptions, takeTurns } from '../harness.js';
+import { type Comparison, installPeers, measureBundles } from '../packages/comparison.js';
+import type { CandidateName, Totals } from './call-process.js';
+import { type Job, jobs } from './jobs.js';
 
-/** The RPC benchmark. The time per call includes the work of both the caller and the receiver. */
-export const calls: Comparison = {
-  peers: ['birpc@4.2.0', 'capnweb@0.12.0'],
-  imports: [
-    ['@synod/transport-ws', 'createWebSocketTransport, typedCalls'],
-    ['@synod/transport-ws/client', 'createWebSocketClient, typedCalls', 'browser'],
-    ['birpc', 'createBirpc', 'browser'],
-    ['capnweb', 'newWebSocketRpcSession, RpcTarget', 'browser'],
-  ],
-  async jobs(loadPeer, closed) {
-    const services = Object.entries({
-      'birpc over ws': await connectBirpc(loadPeer('birpc').createBirpc, closed),
-      'socket.io': await connectSocketIo(closed),
-      capnweb: await connectCapnWeb(loadPeer, closed),
-      '@synod/transport-ws, client and server': await connectClient(closed),
-      '@synod/transport-ws, mesh': await connectTransports(closed),
-    });
-    const each = (job: (service: Service) => Repeat) =>
-      Object.fromEntries(services.map(([name, service]) => [name, job(service)]));
-    return {
-      'a call, 64 in flight': each((service) => concurrently(service.place, 64)),
-      'a call, 1 in flight': each((service) => concurrently(service.place, 1)),
-      'a streamed item of 100 bytes': each((service) => service.items),
-      'a result of 1 MiB of bytes': each((service) => concurrently(service.bytes, 1)),
-    };
-  },
-};
+/** The other libraries. socket.io is a dependency of this program. */
+export const callPeers = [
+  'birpc@4.2.0',
+  '@trpc/server@11.37.2',
+  '@trpc/client@11.37.2',
+  '@orpc/server@2.0.4',
+  '@orpc/client@2.0.4',
+  'capnweb@0.13.1',
+];
 
-async function connectClient(closed: AbortSignal): Promise<Service> {
-  const server = createWebSocketServer({ listen: 0, authenticate: () => ({ id: 'client' }) });
-  typedCalls(server, methods);
-  await server.start();
-  const client = createWebSocketClient({ url: server.address?.url ?? '' });
-  const call = typedCalls<typeof methods>(client);
-  await client.start();
-  closed.addEventListener('abort', () => void Promise.all([client.close(), server.close()]));
-  return {
-    place: () => call('place', order),
-    bytes: () => call('bytes'),
-    async items(count) {
-      for await (const _ of call.stream('items', count));
-    },
-  };
+const imports: Comparison['imports'] = [
+  ['@synod/transport-ws', 'createWebSocketTransport, typedCalls'],
+  ['@synod/transport-ws/client', 'createWebSocketClient, typedCalls', 'browser'],
+  ['birpc', 'createBirpc', 'browser'],
+  ['@trpc/client', 'createTRPCClient, createWSClient, wsLink', 'browser'],
+  ['@orpc/client/websocket', 'RPCLink', 'browser'],
+  ['capnweb', 'newWebSocketRpcSession, RpcTarget', 'browser'],
+];
+const names: readonly CandidateName[] = [
+  'Synod',
+  'birpc',
+  'socket.io',
+  'tRPC',
+  'oRPC',
+  "Cap'n Web",
+  'Synod mesh',
+];
+const rounds = 7;
+
+/** The two processes of a candidate. */
+interface Pair {
+  readonly name: CandidateName;
+  readonly server: Subprocess;
+  readonly client: Subprocess;
 }
 
-async function connectTransports(closed: AbortSignal): Promise<Service> {
+/** Installs the peers, and returns a table of processor times in microseconds, and a table of bundle sizes. */
+export async function compareCalls(options: BenchOptions): Promise<Row[][]> {
+  const cwd = await installPeers(callPeers, options);
+  const pairs: Pair[] = [];
+  for (const name of names) pairs.push(await startPair(name, cwd));
+  const rows: Row[] = [];
+  for (const [title, job] of Object.entries(jobs)) {
+    if (options.rows?.some((text) => title.includes(text)) === false) continue;
+    const candidates = pairs.filter(({ name }) => !(job.isFanOut && name === 'Synod mesh'));
+    rows.push(await measureRow(candidates, title, job, options.durationMs));
+  }
+  return [rows, await measureBundles(imports, cwd)];
+}
+
+async function startPair(name: CandidateName, cwd: string): Promise<Pair> {
+  const program = fileURLToPath(new URL('./call-process.js', import.meta.url));
   const port = await reservePorts(2);
-  const peers = { a: `ws://127.0.0.1:${port}`, b: `ws://127.0.0.1:${port + 1}` };
-  const a = createWebSocketTransport({ id: 'a', peers });
-  const b = createWebSocketTransport({ id: 'b', peers });
-  typedCalls(b, methods);
-  const call = typedCalls(a, methods);
-  await Promise.all([a.start(), b.start(), a.waitForPeer('b')]);
-  closed.addEventListener('abort', () => void Promise.all([a.close(), b.close()]));
+  // A process that waits for its turn must not be taken for idle, and lose its compiled code.
+  const start = (role: string) =>
+    new Subprocess([process.execPath, '--no-memory-reducer', program, name, role, `${port}`], {
+      cwd,
+      keepsInputOpen: true,
+    });
+  const pair = { name, server: start('server'), client: start('client') };
+  await Promise.all([ask(pair.server), ask(pair.client)]);
+  return pair;
+}
+
+/** Gives each candidate `durationMs` of processor time: one half to warm up, and the other for the rounds. */
+async function measureRow(pairs: readonly Pair[], title: string, job: Job, durationMs: number): Promise<Row> {
+  for (const pair of pairs) await microsecondsEach(pair, title, job, durationMs / 2);
+  const results = await takeTurns(pairs, rounds, (pair) =>
+    microsecondsEach(pair, title, job, durationMs / 2 / rounds),
+  );
+  const roundsOf = (name: CandidateName) =>
+    results.find(({ candidate }) => candidate.name === name)?.rounds ?? [];
+  const ratioTo = (peer: CandidateName) =>
+    median(roundsOf('Synod').map((own, round) => own / (roundsOf(peer)[round] ?? Number.NaN)));
   return {
-    place: () => call('b', 'place', order),
-    bytes: () => call('b', 'bytes'),
-    async items(count) {
-      for await (const _ of call.stream('b', 'items', count));
-    },
+    'µs each': title,
+    ...Object.fromEntries(results.map(({ candidate, median }) => [candidate.name, median(Number)])),
+    'Synod / better of birpc and socket.io': times(Math.max(ratioTo('birpc'), ratioTo('socket.io'))),
   };
 }
 
-/** Makes the calls in `inFlight` loops, each of which waits for its answer. */
-function concurrently(call: () => Promise<unknown>, inFlight: number): Repeat {
-  return (count) => {
-    let left = count;
-    const loop = async (): Promise<void> => {
-      while (left-- > 0) await call();
-    };
-    return Promise.all(Array.from({ length: inFlight }, loop));
-  };
+/** Lets a candidate work until its two processes have used `durationMs` of processor time. */
+async function microsecondsEach(
+  { server, client }: Pair,
+  title: string,
+  { units = 1, isFanOut }: Job,
+  durationMs: number,
+): Promise<number> {
+  const [clientBefore, serverBefore] = await Promise.all([ask(client), ask(server)]);
+  for (;;) {
+    const { processorUs, operations } = await ask(client, title);
+    const serverUs = (await ask(server)).processorUs - serverBefore.processorUs;
+    const bothUs = serverUs + processorUs - clientBefore.processorUs;
+    if (bothUs >= durationMs * 1000)
+      return (isFanOut ? serverUs : bothUs) / (operations - clientBefore.operations) / units;
+  }
+}
+
+/** Returns the totals of a process, after it has worked for a moment at the job with this title, if there is one. */
+async function ask(child: Subprocess, title = ''): Promise<Totals> {
+  const number = child.output.length;
+  child.child.stdin.write(`${number} ${title}\n`);
+  const [, totals = ''] = await child.printed(new RegExp(`answer ${number} (.*)\n`));
+  return JSON.parse(totals);
 }

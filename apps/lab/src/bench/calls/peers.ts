@@ -1,136 +1,232 @@
-/** The service of the RPC benchmark, and its implementations with other libraries. */
-import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
+/** The service of the benchmark of calls, with other libraries. Those are loaded from the working directory. */
+import { EventEmitter, on, once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { createRequire } from 'node:module';
+import * as path from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { Server } from 'socket.io';
 import { io } from 'socket.io-client';
 import { WebSocket, WebSocketServer } from 'ws';
+import { type Candidate, calls, publishing, readAll, streams } from './service.js';
 
-/** The client's side of the service. */
-export interface Service {
-  /** Makes a call with a small input and a small result. */
-  place(): Promise<unknown>;
-  /** Makes a call that returns 1 MiB. */
-  bytes(): Promise<unknown>;
-  /** Receives `count` items: as a stream, or as plain messages if the library has no streams. */
-  items(count: number): Promise<unknown>;
-}
+const loadPeer = createRequire(path.resolve('package.json'));
 
-/** The input of `place`. */
-export const order = { customer: 'customer-4711', items: [1, 2, 3].map((id) => ({ id, count: 2 })) };
-const mebibyte = new Uint8Array(randomBytes(2 ** 20));
-
-/** The server's side of the service. */
-export const methods = {
-  place: ({ customer, items }: typeof order) => ({ customer, lines: items.length, isAccepted: true }),
-  bytes: () => mebibyte,
-  async *items(count: number) {
-    for (let index = 0; index < count; index++)
-      yield { index, kind: 'token', conversation: 'conversation-4711', text: 'a few words of the answer' };
-  },
-};
-
-interface Remote<Items = unknown> {
-  place(input: typeof order): Promise<unknown>;
-  bytes(): Promise<unknown>;
-  items(count: number): Promise<Items>;
-}
-
-type CreateBirpc = (
-  functions: object,
-  channel: object,
-) => Remote & { item: { asEvent(item: unknown): void } };
-
-/** Connects birpc, whose user chooses the encoding: JSON, and for bytes that of `node:v8`. */
-export async function connectBirpc(createBirpc: CreateBirpc, closed: AbortSignal): Promise<Service> {
-  const connect = async (encoding: object) => {
-    const over = (socket: WebSocket) => {
-      const items = async (count: number) => {
-        for await (const item of methods.items(count)) remote.item.asEvent(item);
-      };
-      const post = (message: string | Buffer) => socket.send(message);
-      const on = (listener: () => void) => socket.on('message', listener);
-      const remote = createBirpc({ ...methods, items, item: () => {} }, { post, on, ...encoding });
-      return remote;
-    };
-    return over(await openSocket(over, closed));
-  };
-  const json = await connect({ serialize: JSON.stringify, deserialize: JSON.parse });
-  const binary = await connect({ serialize, deserialize });
-  return { place: () => json.place(order), bytes: () => binary.bytes(), items: (count) => json.items(count) };
-}
-
-/** Connects socket.io, without HTTP polling. */
-export async function connectSocketIo(closed: AbortSignal): Promise<Service> {
-  const http = createServer().listen(0, '127.0.0.1');
-  const server = new Server(http);
-  server.on('connection', (socket) => {
-    socket.on('place', (input, answer) => answer(methods.place(input)));
-    socket.on('bytes', (answer) => answer(methods.bytes()));
-    socket.on('items', (count, answer) => {
-      const send = async () => {
-        for await (const item of methods.items(count)) socket.emit('item', item);
-      };
-      void send().then(answer);
+/** birpc over `ws`. Its user chooses the encoding: JSON, and for bytes that of `node:v8`. */
+export function birpc(): Candidate {
+  const { createBirpc } = loadPeer('birpc');
+  const over = (socket: WebSocket, carriesBytes: boolean, functions: object) =>
+    createBirpc(functions, {
+      post: (message: string | Buffer) => socket.send(message),
+      on: (listener: () => void) => socket.on('message', listener),
+      ...(carriesBytes ? { serialize, deserialize } : { serialize: JSON.stringify, deserialize: JSON.parse }),
     });
-  });
-  await once(http, 'listening');
-  const socket = io(`ws://127.0.0.1:${(http.address() as AddressInfo).port}`, { transports: ['websocket'] });
-  socket.on('item', () => {});
-  closed.addEventListener('abort', () => {
-    socket.close();
-    void server.close();
-  });
   return {
-    place: () => socket.emitWithAck('place', order),
-    bytes: () => socket.emitWithAck('bytes'),
-    items: (count) => socket.emitWithAck('items', count),
-  };
-}
-
-interface CapnWeb {
-  readonly RpcTarget: new () => object;
-  newWebSocketRpcSession(socket: WebSocket, target?: object): Remote<AsyncIterable<unknown>>;
-}
-
-/** Connects Cap'n Web, which streams a `ReadableStream`. */
-export async function connectCapnWeb(loadPeer: NodeJS.Require, closed: AbortSignal): Promise<Service> {
-  const { RpcTarget, newWebSocketRpcSession }: CapnWeb = loadPeer('capnweb');
-  class Target extends RpcTarget {}
-  Object.assign(Target.prototype, methods, {
-    items(count: number) {
-      const source = methods.items(count);
-      return new ReadableStream({
-        async pull(controller) {
-          const { done, value } = await source.next();
-          if (done) controller.close();
-          else controller.enqueue(value);
-        },
+    serve(port) {
+      const subscribers: ((change: unknown) => void)[] = [];
+      const publish = publishing((change) => {
+        for (const send of subscribers) send(change);
+      });
+      return listen(port, (socket, carriesBytes) => {
+        const send = (item: unknown): void => remote.item.asEvent(item);
+        const stream = async (method: keyof typeof streams, count: number) => {
+          for await (const item of streams[method](count)) send(item);
+        };
+        const subscribe = () => send(subscribers.push(send));
+        const remote = over(socket, carriesBytes, { ...calls, publish, stream, subscribe });
       });
     },
-  });
-  const socket = await openSocket((accepted) => newWebSocketRpcSession(accepted, new Target()), closed);
-  const remote = newWebSocketRpcSession(socket);
-  return {
-    place: () => remote.place(order),
-    bytes: () => remote.bytes(),
-    async items(count) {
-      for await (const _ of await remote.items(count));
+    async connect(port, carriesBytes) {
+      let onItem = (): void => {};
+      const remote = over(await openSocket(port, carriesBytes), carriesBytes, { item: () => onItem() });
+      return {
+        call: (method, input) => remote[method](input),
+        stream(method, count, listener) {
+          onItem = listener;
+          return remote.stream(method, count);
+        },
+        subscribe(listener) {
+          onItem = listener;
+          return remote.subscribe();
+        },
+      };
     },
   };
 }
 
-/** Starts a server of `ws`, and returns an open connection to it. */
-async function openSocket(onAccepted: (socket: WebSocket) => void, closed: AbortSignal): Promise<WebSocket> {
-  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 }).on('connection', onAccepted);
-  await once(server, 'listening');
-  const socket = new WebSocket(`ws://127.0.0.1:${(server.address() as AddressInfo).port}`);
+/** socket.io, without HTTP polling. Changes go to a room. */
+export function socketIo(): Candidate {
+  return {
+    serve(port) {
+      const http = createServer().listen(port, '127.0.0.1');
+      const server = new Server(http);
+      const publish = publishing((change) => server.to('all').emit('item', change));
+      server.on('connection', (socket) => {
+        for (const [name, method] of Object.entries({ ...calls, publish }))
+          socket.on(name, (input, answer) => answer(method(input as never)));
+        socket.on('stream', (method: keyof typeof streams, count, answer) => {
+          const send = async () => {
+            for await (const item of streams[method](count)) socket.emit('item', item);
+          };
+          void send().then(answer);
+        });
+        socket.on('subscribe', () => {
+          void socket.join('all');
+          socket.emit('item');
+        });
+      });
+      return once(http, 'listening');
+    },
+    async connect(port) {
+      const socket = io(`ws://127.0.0.1:${port}`, { transports: ['websocket'], forceNew: true });
+      return {
+        call: (method, input) => socket.emitWithAck(method, input),
+        stream: (method, count, onItem) =>
+          socket.off('item').on('item', onItem).emitWithAck('stream', method, count),
+        subscribe: (onUpdate) => socket.on('item', onUpdate).emit('subscribe'),
+      };
+    },
+  };
+}
+
+/** tRPC's adapter for `ws`, without a transformer. It sends JSON, and for bytes the encoding of `node:v8`. */
+export function trpc(): Candidate {
+  const encoderFor = (carriesBytes: boolean) =>
+    carriesBytes && {
+      experimental_encoder: {
+        encode: serialize,
+        decode: (data: ArrayBuffer) => deserialize(Buffer.from(data)),
+      },
+    };
+  return {
+    serve(port) {
+      const t = loadPeer('@trpc/server').initTRPC.create();
+      const { getWSConnectionHandler } = loadPeer('@trpc/server/adapters/ws');
+      const { publish, changes } = createChanges();
+      const procedure = t.procedure.input((input: unknown) => input);
+      const router = t.router({
+        ...mapMethods({ ...calls, publish }, (method) => procedure.mutation(method)),
+        ...mapMethods({ ...streams, changes }, (method) => procedure.subscription(method)),
+      });
+      return listen(port, (socket, carriesBytes) =>
+        getWSConnectionHandler({ router, ...encoderFor(carriesBytes) })(socket, { url: '/', headers: {} }),
+      );
+    },
+    async connect(port, carriesBytes) {
+      const { createTRPCClient, createWSClient, wsLink } = loadPeer('@trpc/client');
+      const client = createWSClient({
+        url: urlOf(port, carriesBytes),
+        WebSocket,
+        ...encoderFor(carriesBytes),
+      });
+      const remote = createTRPCClient({ links: [wsLink({ client })] });
+      return {
+        call: (method, input) => remote[method].mutate(input),
+        stream: (method, count, onData) =>
+          new Promise((onStopped, onError) =>
+            remote[method].subscribe(count, { onData, onStopped, onError }),
+          ),
+        subscribe: (onData) => remote.changes.subscribe(undefined, { onData }),
+      };
+    },
+  };
+}
+
+/** oRPC's adapter for WebSockets. It carries bytes as a `Blob`, and streams them as a `ReadableStream`. */
+export function orpc(): Candidate {
+  return {
+    serve(port) {
+      const { os } = loadPeer('@orpc/server');
+      const { RPCHandler } = loadPeer('@orpc/server/websocket');
+      const { publish, changes } = createChanges();
+      const methods = {
+        ...calls,
+        ...streams,
+        bytes: () => new Blob([calls.bytes()]),
+        chunks: (count: number) => ReadableStream.from(streams.chunks(count)),
+        publish,
+        changes,
+      };
+      const handler = new RPCHandler(mapMethods(methods, (method) => os.handler(method)));
+      return listen(port, (socket) => handler.upgrade(socket));
+    },
+    async connect(port) {
+      const { RPCLink } = loadPeer('@orpc/client/websocket');
+      const socket = await openSocket(port);
+      const remote = loadPeer('@orpc/client').createORPCClient(new RPCLink({ connect: () => socket }));
+      return {
+        call: (method, input) =>
+          method === 'bytes' ? remote.bytes().then((blob: Blob) => blob.bytes()) : remote[method](input),
+        stream: async (method, count, onItem) => readAll(await remote[method](count), onItem),
+        subscribe: async (onUpdate) => readAll(await remote.changes(), onUpdate),
+      };
+    },
+  };
+}
+
+/** Cap'n Web, which streams a `ReadableStream`. */
+export function capnWeb(): Candidate {
+  const { RpcTarget, newWebSocketRpcSession } = loadPeer('capnweb');
+  return {
+    serve(port) {
+      const { publish, changes } = createChanges();
+      class Target extends RpcTarget {}
+      Object.assign(Target.prototype, calls, {
+        publish,
+        items: (count: number) => ReadableStream.from(streams.items(count)),
+        chunks: (count: number) => ReadableStream.from(streams.chunks(count)),
+        changes: () => ReadableStream.from(changes()),
+      });
+      return listen(port, (socket) => newWebSocketRpcSession(socket, new Target()));
+    },
+    async connect(port) {
+      const remote = newWebSocketRpcSession(await openSocket(port));
+      return {
+        call: (method, input) => remote[method](input),
+        stream: async (method, count, onItem) => readAll(await remote[method](count), onItem),
+        subscribe: async (onUpdate) => readAll(await remote.changes(), onUpdate),
+      };
+    },
+  };
+}
+
+/** Returns `publish`, and a generator of its changes, for libraries that give each subscriber a stream. */
+function createChanges() {
+  const emitter = new EventEmitter().setMaxListeners(0);
+  return {
+    publish: publishing((change) => emitter.emit('change', change)),
+    async *changes() {
+      const events = on(emitter, 'change');
+      yield 'subscribed';
+      for await (const [change] of events) yield change;
+    },
+  };
+}
+
+/** Makes a procedure of each method. The handlers of tRPC and oRPC get their input as a field. */
+function mapMethods(
+  methods: Readonly<Record<string, (input: never) => unknown>>,
+  procedureOf: (handler: (call: { input: never }) => unknown) => unknown,
+): object {
+  return Object.fromEntries(
+    Object.entries(methods).map(([name, method]) => [name, procedureOf(({ input }) => method(input))]),
+  );
+}
+
+function listen(
+  port: number,
+  onSocket: (socket: WebSocket, carriesBytes: boolean) => void,
+): Promise<unknown> {
+  const server = new WebSocketServer({ host: '127.0.0.1', port });
+  server.on('connection', (socket, { url }) => onSocket(socket, url === '/bytes'));
+  return once(server, 'listening');
+}
+
+async function openSocket(port: number, carriesBytes = false): Promise<WebSocket> {
+  const socket = new WebSocket(urlOf(port, carriesBytes));
   await once(socket, 'open');
-  closed.addEventListener('abort', () => {
-    socket.terminate();
-    server.close();
-  });
   return socket;
+}
+
+function urlOf(port: number, carriesBytes: boolean): string {
+  return `ws://127.0.0.1:${port}/${carriesBytes ? 'bytes' : ''}`;
 }

@@ -37,11 +37,7 @@ const rounds = 7;
 /** Installs the peers, and returns a table of speeds and a table of bundle sizes. */
 export async function compare(comparison: Comparison, options: BenchOptions): Promise<Row[][]> {
   const cwd = await installPeers(comparison.peers, options);
-  const sizes: Row[] = [];
-  for (const [module, imports, platform = 'node'] of comparison.imports) {
-    const text = await bundle(module, imports, platform, module.startsWith('@synod/') ? undefined : cwd);
-    sizes.push({ module, imports, 'kB minified and gzipped': gzipSync(text).length / 1000 });
-  }
+  const sizes = await measureBundles(comparison.imports, cwd);
   const closing = new AbortController();
   try {
     const jobs = await comparison.jobs(createRequire(path.join(cwd, 'package.json')), closing.signal);
@@ -57,6 +53,16 @@ export async function installPeers(peers: readonly string[], options: BenchOptio
   await writeFile(path.join(cwd, 'package.json'), '{}');
   await new Subprocess(['npm', 'install', '--ignore-scripts', '--no-audit', ...peers], { cwd }).result();
   return cwd;
+}
+
+/** Returns a table of the bundle size of each import. `cwd` is the directory of the installed peers. */
+export async function measureBundles(all: Comparison['imports'], cwd: string): Promise<Row[]> {
+  const sizes: Row[] = [];
+  for (const [module, imports, platform = 'node'] of all) {
+    const text = await bundle(module, imports, platform, module.startsWith('@synod/') ? undefined : cwd);
+    sizes.push({ module, imports, 'kB minified and gzipped': gzipSync(text).length / 1000 });
+  }
+  return sizes;
 }
 
 /** Returns a table of the processor time of each job and candidate. `durationMs` is the time for one job. */
