@@ -6,7 +6,7 @@ import { FaultProxy, reservePorts } from '@synod/testing/internal/processes';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { createWebSocketTransport, TransportListenError } from '../src/index.js';
 import { sealHello } from '../src/mesh/handshake/handshake-frames.js';
-import { platformClock } from '../src/sockets/callbacks.js';
+import { platformClock } from '../src/sockets/platform-clock.js';
 import { helloOfA, RawPeer } from './raw-peer.js';
 import {
   bytesOf,

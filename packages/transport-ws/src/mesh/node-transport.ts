@@ -1,5 +1,6 @@
 /** Transport for Node.js, based on the package `ws`. */
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { InvalidArgumentError } from '@synod/core';
 import { observedLookup } from '@synod/core/toolkit';
 import { WebSocket } from 'ws';
@@ -32,7 +33,7 @@ import type { WebSocketTransport } from './transport-contract.js';
  * ```
  */
 export function createWebSocketTransport(options: WebSocketTransportOptions): WebSocketTransport {
-  const settings = parseOptions(options);
+  const settings: TransportSettings = { ...parseOptions(options), handlerContext: new AsyncLocalStorage() };
   if (isBun && options.tls !== undefined)
     throw new InvalidArgumentError(
       'tls is given, but on Bun the transport cannot verify the certificates of peers: use Node.js, or a token and a proxy that ends TLS',

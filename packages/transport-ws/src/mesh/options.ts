@@ -17,7 +17,7 @@ import {
   withoutUndefined,
 } from '@synod/core/toolkit';
 import type { ExchangeSettings } from '../calls/exchange-settings.js';
-import { Callbacks, platformClock } from '../sockets/callbacks.js';
+import { Callbacks } from '../sockets/callbacks.js';
 import {
   type HttpHandler,
   type InputPacing,
@@ -27,6 +27,7 @@ import {
   type SharedServerOptions,
 } from '../sockets/listen-options.js';
 import { defaultHandshakeRateLimits, type HandshakeRateLimits } from '../sockets/listener/listener-limits.js';
+import { platformClock } from '../sockets/platform-clock.js';
 import type { TransportTls } from '../sockets/tls/transport-tls.js';
 import type { TransportEvent } from './events.js';
 import { clusterBytesMax, handshakeFrameBytesMax } from './handshake/handshake-frames.js';
@@ -62,7 +63,10 @@ export interface TransportLimits extends HandshakeRateLimits {
    * handshake. 1 to 2^31 - 1. Default 5000.
    */
   readonly handshakeTimeoutMs: number;
-  /** Maximum number of open calls between this node and a peer, in each direction. 1 to 2^20. Default 1024. */
+  /**
+   * Maximum number of open calls between this node and a peer, in each direction. As many streams may be open besides.
+   * 1 to 2^20. Default 1024.
+   */
   readonly callsOpenMax: number;
   /** Maximum total size of the payloads of a peer's open calls, in bytes; at least `frameBytesMax`. Default 16 MiB. */
   readonly callBytesMax: number;
@@ -182,6 +186,8 @@ export interface TransportSettings
   readonly callbacks: Callbacks<TransportEvent>;
   /** Handlers of calls by method name. */
   readonly handlers: ExchangeSettings['handlers'];
+  /** Lets the handlers of open calls make calls during a graceful close. Only on Node.js. */
+  readonly handlerContext?: ExchangeSettings['handlerContext'];
 }
 
 /** Names of the options that do not depend on Node.js, and so also apply to `createSocketTransport`. */

@@ -257,7 +257,9 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
   }
 
   #exchangeWith(peer: NodeId, method: string) {
-    if (this.#draining) throw new ExchangeError(peer, method, this.#closedFailure());
+    // A close waits for open calls, so it must not refuse the calls that their handlers need.
+    if (this.#draining && this.#currentCaller() === undefined)
+      throw new ExchangeError(peer, method, this.#closedFailure());
     const link = this.#links.get(peer);
     const exchange = link?.connection?.exchange;
     if (exchange === undefined) {
@@ -272,7 +274,7 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
           : `not connected to ${peer}${reason}: retry once it is connected`;
       throw new ExchangeError(peer, method, definiteFailure('NOT_CONNECTED', message));
     }
-    if (exchange.isPeerDraining) {
+    if (exchange.isPeerDraining && this.#currentCaller() !== peer) {
       const failure = definiteFailure(
         'DRAINING',
         `${peer} is shutting down and accepts no new calls: use another node`,
@@ -280,6 +282,13 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
       throw new ExchangeError(peer, method, failure);
     }
     return exchange;
+  }
+
+  /** Returns the peer that waits for the handler in whose asynchronous context this code runs, if there is one. */
+  #currentCaller(): NodeId | undefined {
+    const call = this.#settings.handlerContext?.getStore();
+    const isOpen = call && this.#links.get(call.from)?.connection?.exchange?.incoming.isOpen(call.id);
+    return isOpen ? call.from : undefined;
   }
 
   #explainNoPeer(id: NodeId): string {

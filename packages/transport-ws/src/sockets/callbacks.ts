@@ -3,7 +3,6 @@
  * neither reaches the transport nor ends the process. A failure is reported as an event `callbackFailed` or
  * `handlerFailed`, or as a process warning if there is no `onEvent` or `onEvent` itself failed.
  */
-import type { Clock } from '@synod/core';
 import {
   type CallbackFailure,
   CallbackGuard,
@@ -11,7 +10,6 @@ import {
   describeValue,
   emitWarning,
   parseFunction,
-  timerDelayMs,
 } from '@synod/core/toolkit';
 import type { IncomingCall } from '../calls/call-handler.js';
 import { createGuardedController } from '../calls/guarded-signal.js';
@@ -67,12 +65,3 @@ export class Callbacks<Event> {
       });
   }
 }
-
-/** Monotonic time in milliseconds, and timers of the platform. */
-export const platformClock: Clock = {
-  now: () => performance.now(),
-  after(delayMs, callback) {
-    const timer = setTimeout(callback, timerDelayMs(delayMs));
-    return () => clearTimeout(timer);
-  },
-};

@@ -26,6 +26,7 @@ const unsentBytesMax = 1024 * 1024;
 /** The platform of browsers. */
 export const platform: ClientPlatform = {
   needsPieces: true,
+  hasHeaders: false,
   allocate: (length) => new Uint8Array(length),
   // A timer would collect more items, but browsers delay the timers of hidden pages.
   afterTurn: (callback) => queueMicrotask(callback),

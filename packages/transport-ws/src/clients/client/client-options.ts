@@ -5,8 +5,8 @@ import { platform } from '#client-platform';
 import { isPlainObject } from '../../calls/call-values.js';
 import type { ExchangeSettings } from '../../calls/exchange-settings.js';
 import { Backoff } from '../../sockets/backoff.js';
-import { platformClock } from '../../sockets/callbacks.js';
 import type { CallbackEvent } from '../../sockets/events.js';
+import { platformClock } from '../../sockets/platform-clock.js';
 import { credentialsBytesMax } from '../link/link-handshake.js';
 import { parseLinkLimits } from '../link/link-limits.js';
 import type { ClientCallbacks, HeaderFields } from './client-socket.js';
@@ -15,7 +15,7 @@ import type { ClientCallbacks, HeaderFields } from './client-socket.js';
 export interface ClientLimits {
   /** Maximum size of an input, result or item from the server, in bytes; at least 16384. Default 16 MiB. */
   readonly messageBytesMax: number;
-  /** Maximum number of open calls and streams, in each direction. Default 1024. */
+  /** Maximum number of open calls, in each direction. The server may open as many streams besides. Default 1024. */
   readonly callsOpenMax: number;
   /** Maximum total size of the inputs of the server's open calls, in bytes; at least `messageBytesMax`. Default 16 MiB. */
   readonly callBytesMax: number;
@@ -25,14 +25,29 @@ export interface ClientLimits {
   readonly handshakeTimeoutMs: number;
 }
 
+/**
+ * Why a client has left a connection or an attempt. Other causes have no code.
+ *
+ * - `SHUT_DOWN`: the server is closing.
+ * - `EXPIRED`: the credentials expire within a second, so the client connects again with new ones.
+ * - `VERSION_MISMATCH`: client and server have no version of the protocol in common. The client keeps trying, because a
+ *   deploy may be in progress. If that lasts, load the page again.
+ */
+export type ClientDisconnectCode = 'SHUT_DOWN' | 'EXPIRED' | 'VERSION_MISMATCH';
+
 /** An event of a client. */
 export type ClientEvent =
   /** The server has accepted the client, and given it this id. */
   | { readonly type: 'up'; readonly id: string }
-  /** The connection has ended, or its server is closing and takes no new calls. */
-  | { readonly type: 'down'; readonly reason: string }
+  /** The connection has ended, or is about to end and takes no new calls. */
+  | { readonly type: 'down'; readonly reason: string; readonly code?: ClientDisconnectCode | undefined }
   /** An attempt has failed or the connection has ended. The next attempt starts in `delayMs` milliseconds. */
-  | { readonly type: 'retrying'; readonly reason: string; readonly delayMs: number }
+  | {
+      readonly type: 'retrying';
+      readonly reason: string;
+      readonly code?: ClientDisconnectCode | undefined;
+      readonly delayMs: number;
+    }
   /** The server has refused the client, which makes no further attempt until `start` is called again. */
   | { readonly type: 'refused'; readonly reason: string }
   | CallbackEvent;
@@ -46,7 +61,10 @@ export interface WebSocketClientOptions {
    * attempt, so it can renew the token. If it throws, the client tries again later. Default: the empty string.
    */
   readonly credentials?: string | (() => string | Promise<string>) | undefined;
-  /** Headers of the HTTP upgrade, or a function that supplies them for each attempt. Not in browsers. Default: none. */
+  /**
+   * Headers of the HTTP upgrade, which the server's `authenticate` receives, or a function that supplies them for each
+   * attempt. If it throws, the client tries again later. A browser cannot send headers, and refuses the option. Default: none.
+   */
   readonly headers?: HeaderFields | (() => HeaderFields | Promise<HeaderFields>) | undefined;
   /** Allows `credentials` and `headers` over `ws://` to another machine, although the network can read them. Default `false`. */
   readonly insecureAllowPlainCredentials?: boolean | undefined;
@@ -126,12 +144,12 @@ export function parseClientOptions(options: WebSocketClientOptions): ClientSetti
     options.insecureAllowPlainCredentials !== true
   )
     throw new InvalidArgumentError(
-      'credentials would be unencrypted: use wss://, or set insecureAllowPlainCredentials',
+      'credentials or headers would be unencrypted: use wss://, or set insecureAllowPlainCredentials',
     );
   return {
     id: 'the client',
     url: href,
-    instance: Math.random().toString(36),
+    instance: crypto.getRandomValues(new Uint32Array(4)).join(),
     clock: platformClock,
     limits: parseLinkLimits(limits, defaultClientLimits),
     handlers: new Map(),
@@ -162,9 +180,13 @@ function parseCredentials(credentials: string): string {
 }
 
 function parseHeaders(headers: HeaderFields = {}): HeaderFields {
-  if (isPlainObject(headers) && Object.values(headers).every((value) => typeof value === 'string'))
-    return headers;
-  throw new InvalidArgumentError('headers must be a plain object of strings');
+  // RFC 9110 §5.1 and §5.5. The message quotes nothing, because a header may hold a token.
+  const isValid = ([name, value]: [string, unknown]) =>
+    /^[\w!#$%&'*+.^`|~-]+$/.test(name) && typeof value === 'string' && /^[\t -~\x80-\xff]*$/.test(value);
+  if (isPlainObject(headers) && Object.entries(headers).every(isValid)) return headers;
+  throw new InvalidArgumentError(
+    'headers must be a plain object of HTTP header names and strings, without line breaks or characters beyond Latin-1',
+  );
 }
 
 function parseBackoff(reconnect: Exclude<WebSocketClientOptions['reconnect'], false | undefined>): Backoff {

@@ -33,6 +33,6 @@ export interface ClientPlatform extends LinkPlatform {
     onEvent: ((event: Event | CallbackEvent) => void) | undefined,
   ): ClientCallbacks<Event>;
   /** Whether `dial` can send headers. A browser cannot. */
-  readonly hasHeaders?: true;
+  readonly hasHeaders: boolean;
   dial(url: string, listener: SocketListener, messageBytesMax: number, headers?: HeaderFields): ClientSocket;
 }

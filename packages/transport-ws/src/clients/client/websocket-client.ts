@@ -6,10 +6,16 @@ import { platform } from '#client-platform';
 import type { CallClient, CallPort } from '../../calls/call-port.js';
 import type { Exchange } from '../../calls/exchange.js';
 import { definiteFailure, ExchangeError, indefiniteFailure } from '../../calls/exchange-error.js';
-import type { Failure } from '../../calls/exchange-items.js';
+import type { DrainCause, Failure } from '../../calls/exchange-items.js';
 import { BatchLink } from '../link/batch-link.js';
 import { type DrainOptions, drain, parseDrainMs } from '../link/graceful-close.js';
-import { type ClientSettings, parseClientOptions, type WebSocketClientOptions } from './client-options.js';
+import { closeCode } from '../link/link-handshake.js';
+import {
+  type ClientDisconnectCode,
+  type ClientSettings,
+  parseClientOptions,
+  type WebSocketClientOptions,
+} from './client-options.js';
 import { connect } from './server-connection.js';
 
 /** A client of a `createWebSocketServer`. Pass it to `typedCalls` to make and answer calls. */
@@ -20,8 +26,8 @@ export interface WebSocketClient extends CallClient {
    * Connects, and resolves once the server has accepted the client. While the server cannot be reached, the client keeps
    * trying. Calls need not wait for this promise: they wait for a connection until their deadline.
    *
-   * @throws SynodError with the code `REFUSED` if the server refuses the client, `NOT_CONNECTED` if the attempt fails and
-   * `reconnect` is `false`, or `CLOSED`. After the first two, `start` may be called again.
+   * @throws SynodError with the code `REFUSED` if the server refuses the client, or `CLOSED`. If `reconnect` is `false`,
+   * also with `VERSION_MISMATCH` or `NOT_CONNECTED`. Except after `CLOSED`, `start` may be called again.
    */
   start(): Promise<void>;
   /** Waits for open calls and streams, and closes the connection for good. */
@@ -52,6 +58,23 @@ export function createWebSocketClient(options: WebSocketClientOptions): WebSocke
 /** The backoff starts anew only after a connection that has lasted this long. */
 const stableMs = 5000;
 
+const drainReasons: Readonly<Record<DrainCause, string>> = {
+  SHUT_DOWN: 'the server is shutting down',
+  EXPIRED: 'the credentials expire',
+};
+
+/** Why a connection or an attempt is of no further use. */
+interface Departure {
+  readonly reason: string;
+  readonly code: ClientDisconnectCode | 'REFUSED' | undefined;
+}
+
+/** A connection that one end is closing, while this client still answers calls that the server had made before. */
+interface Finishing {
+  readonly exchange: Exchange;
+  isAnswering(): boolean;
+}
+
 class Client implements WebSocketClient {
   id: string | undefined;
   readonly '~calls': CallPort<'client'>;
@@ -68,6 +91,7 @@ class Client implements WebSocketClient {
   readonly #connections = new Map<BatchLink, (reason: string) => void>();
   /** Aborted when the client stops. Followed streams end then, and do not return after another `start`. */
   #running = new AbortController();
+  #finishing: Finishing | undefined;
   #cancelRetry: (() => void) | undefined;
   #closing: Promise<void> | undefined;
 
@@ -82,6 +106,11 @@ class Client implements WebSocketClient {
     };
   }
 
+  /** Vue does not wrap an object with a tag in a proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'WebSocketClient';
+  }
+
   async start(): Promise<void> {
     if (this.#closing !== undefined)
       throw new InvalidArgumentError('the client is closed: create another one');
@@ -89,6 +118,7 @@ class Client implements WebSocketClient {
       this.#started = deferred();
       if (this.#failure !== undefined) this.#running = new AbortController();
       this.#failure = undefined;
+      this.#finishing = undefined;
       this.#connect();
     }
     await this.#started.promise;
@@ -102,6 +132,7 @@ class Client implements WebSocketClient {
 
   async #shutDown(drainMs: number): Promise<void> {
     const reason = 'the client is closed';
+    if (this.#link !== undefined) this.#finishing = finishingOf(this.#link);
     this.#stop(definiteFailure('CLOSED', reason));
     this.#cancelRetry?.();
     const close = async ([link, end]: [BatchLink, (reason: string) => void]): Promise<void> => {
@@ -112,12 +143,15 @@ class Client implements WebSocketClient {
   }
 
   #newLink(): BatchLink {
-    return new BatchLink('server', undefined, this.#settings, platform);
+    return new BatchLink('server', this.#settings, platform);
   }
 
   #exchangeFor(method: string): Exchange {
+    if (this.#link !== undefined && this.#failure === undefined) return this.#link.exchange;
+    // A close waits for the handlers of this client, so it must not refuse or delay the calls that they need.
+    if (this.#finishing?.isAnswering()) return this.#finishing.exchange;
     if (this.#failure !== undefined) throw new ExchangeError('server', method, this.#failure);
-    return (this.#link ?? this.#nextLink).exchange;
+    return this.#nextLink.exchange;
   }
 
   #connect(): void {
@@ -125,11 +159,18 @@ class Client implements WebSocketClient {
     const link = this.#nextLink;
     let upMs: number | undefined;
     let isLeft = false;
-    const leave = (reason: string, isRefused: boolean): void => {
+    const leave = (departure: Departure): void => {
       if (isLeft) return;
       isLeft = true;
-      if (upMs !== undefined && clock.now() - upMs > stableMs) backoff?.reset();
-      this.#onLeft(reason, isRefused);
+      // A renewal is no failure, however short the connection was.
+      if (departure.code === 'EXPIRED' || (upMs !== undefined && clock.now() - upMs > stableMs))
+        backoff?.reset();
+      this.#onLeft(departure);
+    };
+    // Open calls may end on this connection, but new ones need not wait for that.
+    link.onPeerDraining = (cause) => {
+      this.#onDraining(link, cause);
+      leave({ reason: drainReasons[cause], code: cause });
     };
     const end = connect(this.#settings, link, {
       onUp: (id) => {
@@ -140,15 +181,22 @@ class Client implements WebSocketClient {
         this.#started?.resolve();
         callbacks.onEvent({ type: 'up', id });
       },
-      // Open calls may end on this connection, but new ones need not wait for that.
-      onDraining: () => leave('the server is shutting down, or the credentials expire', false),
-      onEnded: (reason, isRefused) => {
+      onEnded: (reason, code) => {
         this.#connections.delete(link);
-        leave(reason, isRefused);
+        if (this.#finishing?.exchange === link.exchange) this.#finishing = undefined;
+        leave({ reason, code: codeOf(code) });
         if (upMs !== undefined) link.end(indefiniteFailure(this.#isClosed ? 'CLOSED' : 'PEER_LOST', reason));
       },
     });
     this.#connections.set(link, end);
+  }
+
+  /** Decides where the calls go that have not been sent yet. */
+  #onDraining(link: BatchLink, cause: DrainCause): void {
+    if (this.#isClosed) return;
+    // An expiry refuses every call, also that of a handler. Those wait for the next connection.
+    this.#finishing = cause === 'SHUT_DOWN' ? finishingOf(link) : undefined;
+    if (!this.#finishing?.isAnswering()) link.exchange.outgoing.handOver(this.#nextLink.exchange.outgoing);
   }
 
   get #isClosed(): boolean {
@@ -156,8 +204,10 @@ class Client implements WebSocketClient {
   }
 
   /** Retries or stops, because the newest connection or attempt is of no further use. */
-  #onLeft(reason: string, isRefused: boolean): void {
+  #onLeft({ reason, code: cause }: Departure): void {
     const { backoff, clock, callbacks } = this.#settings;
+    const isRefused = cause === 'REFUSED';
+    const code = isRefused ? undefined : cause;
     const wasUp = this.#link !== undefined;
     const isClosed = this.#isClosed;
     const delayMs = isClosed || isRefused ? undefined : backoff?.afterFailure();
@@ -167,14 +217,14 @@ class Client implements WebSocketClient {
     if (delayMs !== undefined) this.#cancelRetry = clock.after(delayMs, () => this.#connect());
     else if (!isClosed)
       this.#stop({
-        code: isRefused ? 'REFUSED' : 'NOT_CONNECTED',
+        code: isRefused || cause === 'VERSION_MISMATCH' ? cause : 'NOT_CONNECTED',
         message: reason,
         effect: 'none',
         retryable: !isRefused,
       });
-    if (wasUp) callbacks.onEvent({ type: 'down', reason });
+    if (wasUp) callbacks.onEvent({ type: 'down', reason, code });
     if (isRefused) callbacks.onEvent({ type: 'refused', reason });
-    if (delayMs !== undefined) callbacks.onEvent({ type: 'retrying', reason, delayMs });
+    if (delayMs !== undefined) callbacks.onEvent({ type: 'retrying', reason, code, delayMs });
   }
 
   /** Fails `start`, the calls that wait for a connection, and later calls. */
@@ -187,4 +237,15 @@ class Client implements WebSocketClient {
     this.#running.abort(failure);
     waiting.end(failure);
   }
+}
+
+function finishingOf({ exchange }: BatchLink): Finishing {
+  return { exchange, isAnswering: exchange.incoming.watchCalls() };
+}
+
+/** Translates the code of the server's close frame. */
+function codeOf(frameCode: number | undefined): Departure['code'] {
+  if (frameCode === closeCode.refused) return 'REFUSED';
+  if (frameCode === closeCode.versionMismatch) return 'VERSION_MISMATCH';
+  return undefined;
 }

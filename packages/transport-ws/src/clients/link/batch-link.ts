@@ -7,9 +7,16 @@
 import { ByteReader, ByteWriter, DecodeError } from '@synod/core';
 import { type Deferred, deferred } from '@synod/core/toolkit';
 import { Exchange } from '../../calls/exchange.js';
-import { type ExchangeItem, type Failure, itemTag, writeItemHead } from '../../calls/exchange-items.js';
+import {
+  type DrainCause,
+  type ExchangeItem,
+  type Failure,
+  itemTag,
+  writeItemHead,
+} from '../../calls/exchange-items.js';
 import type { ExchangeLink, PushResult } from '../../calls/exchange-link.js';
 import type { ExchangeSettings } from '../../calls/exchange-settings.js';
+import type { HeapAccount } from '../../calls/heap-account.js';
 import { payloadBytes, writePayload } from '../../calls/payload.js';
 import type { LinkLimits } from './link-handshake.js';
 
@@ -27,10 +34,17 @@ export interface LinkPlatform {
 export interface LinkSocket {
   /** Sends a message, and calls `onWritten` later, when it no longer waits in this process. */
   send(message: Uint8Array, onWritten: () => void): void;
-  /** Returns whether there is memory for a payload. */
-  admits?(bytes: number): boolean;
+  /** See {@link ExchangeLink.reserve}. */
+  reserve?(bytes: number, method: string): Failure | undefined;
   /** Called for each item that finds the send queue full. A forced item is queued all the same. */
   onFull?(forcedBytes: number): void;
+}
+
+/** A long item, of which `filled` bytes have arrived. */
+interface PartialItem {
+  readonly tag: number;
+  readonly body: Uint8Array;
+  filled: number;
 }
 
 /** Maximum size of a message with several items. */
@@ -48,6 +62,8 @@ let spareBatch: ByteWriter | undefined;
 export class BatchLink implements ExchangeLink {
   readonly peer: string;
   readonly identity: unknown;
+  readonly connection: unknown;
+  readonly heap: HeapAccount | undefined;
   /** The calls on this link. */
   readonly exchange: Exchange;
   /** Bytes that are queued here or in the socket. */
@@ -55,12 +71,11 @@ export class BatchLink implements ExchangeLink {
   isEnded = false;
   /** The other end's limit. */
   messageBytesMax = 0;
-  /** What handlers get as `connection`. */
-  connection: unknown;
+  onPeerDraining: ((cause: DrainCause) => void) | undefined;
   readonly #platform: LinkPlatform;
   #socket: LinkSocket | undefined;
   /** The long item whose pieces are arriving. */
-  #partial: { readonly tag: number; readonly body: Uint8Array; filled: number } | undefined;
+  #partial: PartialItem | undefined;
   #batch: ByteWriter | undefined;
   /** Whether the batch has several items. A single item is written straight into the memory of its message. */
   #hasSeveral = false;
@@ -68,9 +83,17 @@ export class BatchLink implements ExchangeLink {
   #writes = 0;
   #room: Deferred<boolean> | undefined;
 
-  constructor(peer: string, identity: unknown, settings: ExchangeSettings, platform: LinkPlatform) {
+  /** @param client - What a server knows about the other end. */
+  constructor(
+    peer: string,
+    settings: ExchangeSettings,
+    platform: LinkPlatform,
+    client?: Pick<ExchangeLink, 'identity' | 'connection' | 'heap'>,
+  ) {
     this.peer = peer;
-    this.identity = identity;
+    this.identity = client?.identity;
+    this.connection = client?.connection;
+    this.heap = client?.heap;
     this.#platform = platform;
     this.exchange = new Exchange(this, settings);
   }
@@ -101,27 +124,20 @@ export class BatchLink implements ExchangeLink {
   receive(message: Uint8Array, piecedBytesMax = 0): void {
     const reader = new ByteReader(message);
     while (reader.remaining > 0 && !this.isEnded) {
-      const partial = this.#partial;
-      if (partial === undefined) {
-        const tag = reader.u8();
-        const length = reader.varint();
-        if (length <= reader.remaining) this.exchange.receive(tag, reader.raw(length));
-        else if (length > piecedBytesMax) throw new DecodeError('an item is truncated');
-        else this.#partial = { tag, body: this.#platform.allocate(length), filled: 0 };
+      if (this.#partial !== undefined) {
+        this.#receivePiece(this.#partial, reader);
         continue;
       }
-      const piece = reader.raw(Math.min(reader.remaining, partial.body.length - partial.filled));
-      partial.body.set(piece, partial.filled);
-      partial.filled += piece.length;
-      if (partial.filled < partial.body.length) return;
-      this.#partial = undefined;
-      const { buffer, byteOffset, length } = partial.body;
-      this.exchange.receive(partial.tag, new Uint8Array(buffer, byteOffset, length));
+      const tag = reader.u8();
+      const length = reader.varint();
+      if (length <= reader.remaining) this.exchange.receive(tag, reader.raw(length));
+      else if (length > piecedBytesMax) throw new DecodeError('an item is truncated');
+      else this.#partial = { tag, body: new Uint8Array(length), filled: 0 };
     }
   }
 
-  admits(bytes: number): boolean {
-    return this.#socket?.admits?.(bytes) ?? true;
+  reserve(bytes: number, method: string): Failure | undefined {
+    return this.#socket?.reserve?.(bytes, method);
   }
 
   push(item: ExchangeItem, bound: 'bounded' | 'forced'): PushResult {
@@ -140,14 +156,7 @@ export class BatchLink implements ExchangeLink {
     const isAlone = bytes > batchBytesMax;
     const fits =
       earlier !== undefined && earlier.length + bytes <= Math.min(batchBytesMax, this.messageBytesMax);
-    let writer = fits ? earlier : new ByteWriter(this.#platform.allocate(bytes));
-    if (fits && !this.#hasSeveral) {
-      writer = spareBatch ?? new ByteWriter();
-      spareBatch = undefined;
-      writer.raw(earlier.view());
-      this.#batch = writer;
-      this.#hasSeveral = true;
-    }
+    const writer = fits ? this.#extend(earlier) : new ByteWriter(this.#platform.allocate(bytes));
     const lengthBefore = writer.length;
     writer.u8(itemTag[item.type]);
     writer.varint(bodyBytes);
@@ -180,8 +189,28 @@ export class BatchLink implements ExchangeLink {
     this.isEnded = true;
     this.#socket = undefined;
     this.#batch = undefined;
+    this.#partial = undefined;
     this.exchange.end(failure);
     this.#announceRoom(false);
+  }
+
+  #receivePiece(partial: PartialItem, reader: ByteReader): void {
+    const piece = reader.raw(Math.min(reader.remaining, partial.body.length - partial.filled));
+    partial.body.set(piece, partial.filled);
+    partial.filled += piece.length;
+    if (partial.filled < partial.body.length) return;
+    this.#partial = undefined;
+    this.exchange.receive(partial.tag, partial.body);
+  }
+
+  /** Returns the writer for a further item of the batch. */
+  #extend(batch: ByteWriter): ByteWriter {
+    if (this.#hasSeveral) return batch;
+    this.#hasSeveral = true;
+    this.#batch = spareBatch ?? new ByteWriter();
+    spareBatch = undefined;
+    this.#batch.raw(batch.view());
+    return this.#batch;
   }
 
   #sendBatch(batch: ByteWriter): void {

@@ -11,9 +11,12 @@ export interface DrainOptions {
   readonly drainMs?: number | undefined;
 }
 
+/** As long as the default timeout of a call, so that open calls can end by themselves. */
+export const defaultDrainMs = 10_000;
+
 /** @throws InvalidArgumentError when the options are not valid. */
 export function parseDrainMs(options: DrainOptions): number {
-  const { drainMs = 10_000 } = parseKnown(options, 'options', ['drainMs']);
+  const { drainMs = defaultDrainMs } = parseKnown(options, 'options', ['drainMs']);
   return parseInteger(drainMs, 'drainMs', 0, timerDelayMsMax);
 }
 

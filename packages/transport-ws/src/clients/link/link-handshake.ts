@@ -18,7 +18,7 @@ import { ByteReader, ByteWriter, DecodeError, decodeUtf8 } from '@synod/core';
 export interface LinkLimits {
   /** Maximum size of a message. */
   readonly messageBytesMax: number;
-  /** Maximum number of open calls and streams. */
+  /** Maximum number of open calls. */
   readonly callsOpenMax: number;
   /** Maximum total size of their inputs. */
   readonly callBytesMax: number;
@@ -61,6 +61,7 @@ export const messageBytesMin = 16_384;
 /** Tells a hello from the first message of another protocol. */
 const helloMark = 99;
 const version = 2;
+const instanceBytesMax = 64;
 
 /** Encodes a hello. */
 export function writeHello({ limits, credentials, instance, needsPieces }: Hello): Uint8Array {
@@ -85,7 +86,7 @@ export function readHello(message: Uint8Array): Hello | undefined {
   const limits = readLimits(reader);
   if (limits.messageBytesMax < messageBytesMin) throw new DecodeError('the announced limits are too low');
   const credentials = decodeUtf8(reader.raw(reader.count(credentialsBytesMax, 'bytes of credentials')));
-  const instance = decodeUtf8(reader.raw(reader.count(64, 'bytes of the instance')));
+  const instance = decodeUtf8(reader.raw(reader.count(instanceBytesMax, 'bytes of the instance')));
   return { limits, credentials, instance, needsPieces: reader.u8() !== 0 };
 }
 

@@ -13,7 +13,8 @@ export function wrapHandler(
 ): Handler {
   const serveInside = async (call: ServedCall): Promise<void> => {
     let running: Promise<void> | undefined;
-    let [isRunning, hasReturned] = [false, false];
+    let isRunning = false;
+    let hasReturned = false;
     let held: AnswerItem<Payload> | undefined;
     const next = (): Promise<void> => {
       // The call has already failed, and an error in a callback would end the process.
@@ -21,17 +22,19 @@ export function wrapHandler(
       if (running !== undefined) throw new InvalidArgumentError('around must call next() only once');
       isRunning = true;
       running = call.startHere(serve).finally(() => (isRunning = false));
+      // `around` need not await it.
       running.catch(() => {});
       return running;
     };
     call.holdPlace();
     call.holdAnswer = (answer) => {
+      // The handler may reuse its buffer while `around` still runs.
       held = answer.type === 'reply' ? { ...answer, payload: copyPayload(answer.payload) } : answer;
     };
     try {
       await around(call as never, next);
     } catch (error) {
-      if (isRunning) call.cut({ ...failureOf(error, true), effect: 'unknown' });
+      if (isRunning) call.cut(failureOf(error, true));
       throw error;
     } finally {
       hasReturned = true;
@@ -44,6 +47,7 @@ export function wrapHandler(
       throw new InvalidArgumentError(
         'around has not called next(): to refuse a call, throw a CallRefusedError',
       );
+    // The handler's error reaches the caller, even if `around` has caught it.
     await running;
     if (held !== undefined) await call.send(held);
   };

@@ -1,4 +1,6 @@
 /** Limits the bytes that all connections of a server hold together. */
+import { definiteFailure } from '../../calls/exchange-error.js';
+import type { Failure } from '../../calls/exchange-items.js';
 
 /** A connection, as the budget sees it. */
 export interface BufferHolder {
@@ -11,6 +13,14 @@ export interface BufferHolder {
 
 /** What the server sends may take this share of the limit. The rest is for what the clients send. */
 const sentShare = 3 / 4;
+/** Smaller payloads are always queued, so that calls can still be answered and refused. */
+const smallBytes = 4096;
+
+const exhausted = definiteFailure('LANE_FULL', 'the server has reached bufferedBytesMax: retry later');
+const tooLarge = definiteFailure(
+  'TOO_LARGE',
+  "the value could never fit into the server's bufferedBytesMax: split it, or raise that limit",
+);
 
 /** Refuses what the server would send beyond the limit, and cuts the largest holders if the clients exceed it. */
 export class BufferBudget {
@@ -34,13 +44,16 @@ export class BufferBudget {
     queueMicrotask(() => this.#enforce());
   }
 
-  /** Counts bytes that a connection is about to queue, unless it would then hold more than is free. */
-  reserve(holder: BufferHolder, bytes: number): boolean {
+  /** Counts bytes that a connection is about to queue. Refuses them if it would then hold more than is free. */
+  reserve(holder: BufferHolder, bytes: number): Failure | undefined {
+    if (bytes <= smallBytes) return undefined;
+    const sentBytesMax = this.#bytesMax * sentShare;
     this.#count(holder);
-    if (holder.countedBytes + bytes > this.#bytesMax * sentShare - this.#bytes) return false;
+    if (holder.countedBytes + bytes > sentBytesMax - this.#bytes)
+      return bytes > sentBytesMax ? tooLarge : exhausted;
     holder.countedBytes += bytes;
     this.#bytes += bytes;
-    return true;
+    return undefined;
   }
 
   #count(holder: BufferHolder): void {

@@ -1,30 +1,29 @@
 /** The server's end of one WebSocket, from the client's hello until the socket is closed. */
 import type { Socket } from 'node:net';
 import { ByteReader, DecodeError } from '@synod/core';
-import { describeThrown } from '@synod/core/toolkit';
+import { describeThrown, invariant } from '@synod/core/toolkit';
 import type { WebSocket } from 'ws';
-import { draining, indefiniteFailure } from '../../calls/exchange-error.js';
+import type { Connection } from '../../calls/call-handler.js';
+import { indefiniteFailure } from '../../calls/exchange-error.js';
+import type { Failure } from '../../calls/exchange-items.js';
 import { printable } from '../../calls/printable.js';
 import { type HeartbeatCallbacks, startHeartbeat } from '../../sockets/heartbeat.js';
 import type { RemoteEnd } from '../../sockets/listener/listener-contract.js';
 import { BatchLink, batchBytesMax, type LinkSocket } from '../link/batch-link.js';
-import { drain, parseDrainMs } from '../link/graceful-close.js';
-import {
-  closeCode,
-  type Hello,
-  type LinkLimits,
-  messageBytesMin,
-  readHello,
-  writeWelcome,
-} from '../link/link-handshake.js';
+import { closeCode, type Hello, messageBytesMin, readHello, writeWelcome } from '../link/link-handshake.js';
 import { nodeLinkPlatform, plainView } from '../link/node-link.js';
 import type { BufferBudget, BufferHolder } from './buffer-budget.js';
+import { Expiry } from './expiry.js';
+import type { Account, HeapBudget } from './heap-budget.js';
 import type { ClientIdentity, ServerSettings } from './server-options.js';
 
 /** The server, as its connections see it. */
 export interface ConnectionHost {
   readonly settings: ServerSettings;
   readonly budget: BufferBudget;
+  readonly heap: HeapBudget;
+  /** The budget of buffers has refused a payload of a method. */
+  onBuffersFull(id: string, method: string): void;
   /** The connection has ended. Called once. */
   onEnded(connection: ClientConnection, reason: string): void;
   /** Its socket is closed. Called once, after `onEnded`. */
@@ -37,8 +36,6 @@ const closeReasonBytesMax = 123;
 /** Limit on the small answers, such as refusals, that are added to a full send queue. */
 const excessBytesMax = 1024 * 1024;
 
-/** Smaller payloads are always queued. */
-const smallBytes = 4096;
 /** A client gets a beat for this many bytes, which tells a browser that it can send more. */
 const receiptBytes = 512 * 1024;
 
@@ -47,10 +44,8 @@ const pieceBytes = 400;
 /** Maximum number of such pieces before the welcome. */
 const helloPiecesMax = 128;
 
-/** A client is asked to reconnect this long before its credentials expire, so that its last calls arrive in time. */
-export const renewalMs = 1000;
-/** Timers do not follow the wall clock, so an expiry is compared with it at least this often. */
-const expiryCheckMs = 60_000;
+/** Numbers the connections. */
+let lastSerial = 0;
 
 /** A connection of a client. */
 export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferHolder {
@@ -58,15 +53,19 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
   readonly remote: string;
   /** `undefined` until the client is admitted. */
   link: BatchLink | undefined;
-  /** The `instance` of the client's hello. */
-  instance: string | undefined;
+  /** Stands for this connection in the user's code; `undefined` until the client is admitted. */
+  handle: Connection | undefined;
+  /** A later connection has a greater number. */
+  readonly serial = ++lastSerial;
   countedBytes = 0;
   isEnded = false;
   readonly #socket: WebSocket;
   /** `undefined` on Bun, where only complete messages can be counted. */
   readonly #tcp: Socket | undefined;
   readonly #host: ConnectionHost;
-  #onHello: ((hello: Hello) => void) | undefined;
+  #onHello: ((credentials: string) => void) | undefined;
+  /** The client's hello, without its credentials; `undefined` until it has arrived. */
+  #hello: Omit<Hello, 'credentials'> | undefined;
   /** Bytes that have arrived, but are not part of a handled message. */
   #partialBytes = 0;
   #lastReadBytes = 0;
@@ -74,14 +73,18 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
   /** Bytes that were added to the send queue since it became full. */
   #excessBytes = 0;
   #stopHeartbeat: (() => void) | undefined;
+  /** Bytes of the messages since the last receipt. */
   #unconfirmedBytes = 0;
-  #needsPieces = false;
-  #expiryTimer: NodeJS.Timeout | undefined;
-  /** Whether the client was asked to reconnect, because its credentials expire. */
-  isExpiring = false;
+  #expiry: Expiry | undefined;
+  #heap: Account | undefined;
 
-  /** @param onHello - Called with the client's first message. It leads to {@link admit} or {@link end}. */
-  constructor(socket: WebSocket, end: RemoteEnd, host: ConnectionHost, onHello: (hello: Hello) => void) {
+  /** @param onHello - Called with the credentials of the client's first message. It leads to {@link admit} or {@link end}. */
+  constructor(
+    socket: WebSocket,
+    end: RemoteEnd,
+    host: ConnectionHost,
+    onHello: (credentials: string) => void,
+  ) {
     this.remote = end.remote;
     this.#socket = socket;
     this.#tcp = end.tcp;
@@ -99,6 +102,16 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
     });
   }
 
+  /** Is the same for all connections of one client object. */
+  get instance(): string | undefined {
+    return this.#hello?.instance;
+  }
+
+  /** Whether the client was asked to reconnect, because its credentials expire. */
+  get isExpiring(): boolean {
+    return this.#expiry !== undefined && this.#expiry.stage !== 'valid';
+  }
+
   get heldBytes(): number {
     if (this.link === undefined || this.isEnded) return 0;
     const receivedBytes = this.#partialBytes + piecesOf(this.#socket) * pieceBytes;
@@ -108,39 +121,26 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
   }
 
   /** Sends the welcome, and starts to carry calls. */
-  admit(identity: ClientIdentity, clientLimits: LinkLimits): void {
-    const { settings } = this.#host;
+  admit(identity: ClientIdentity, handle: Connection): void {
+    const { settings, heap } = this.#host;
     const { limits, heartbeatMs, clock } = settings;
-    this.#socket.send(writeWelcome({ limits, heartbeatMs, id: identity.id }));
+    const { id, expiresAt } = identity;
+    invariant(this.#hello !== undefined, 'a client is admitted only after its hello');
+    this.#socket.send(writeWelcome({ limits, heartbeatMs, id }));
     this.#partialBytes = 0;
-    this.link = new BatchLink(identity.id, identity, settings, nodeLinkPlatform);
-    this.link.open(this, clientLimits);
+    this.handle = handle;
+    this.#heap = heap.join(id);
+    this.link = new BatchLink(id, settings, nodeLinkPlatform, {
+      identity,
+      connection: handle,
+      heap: this.#heap,
+    });
+    this.link.open(this, this.#hello.limits);
     this.#stopHeartbeat = startHeartbeat(clock, heartbeatMs, heartbeatMs, this).stop;
-    if (identity.expiresAt !== undefined) this.#watchExpiry(this.link, identity.expiresAt.getTime());
-  }
-
-  #watchExpiry(link: BatchLink, expiresMs: number): void {
-    const leftMs = expiresMs - Date.now();
-    if (leftMs <= 0) return void this.#expire(link);
-    const delayMs = leftMs > renewalMs ? Math.min(leftMs - renewalMs, expiryCheckMs) : leftMs;
-    this.#expiryTimer = setTimeout(() => this.#watchExpiry(link, expiresMs), delayMs);
-    if (leftMs > renewalMs || this.isExpiring) return;
-    this.isExpiring = true;
-    link.exchange.announceDrain();
-  }
-
-  /** Streams end at once. Calls that have begun may finish, so that their outcome is known. */
-  async #expire(link: BatchLink): Promise<void> {
-    const reason = 'the credentials have expired';
-    this.isExpiring = true;
-    const { exchange } = link;
-    const drained = drain(link, parseDrainMs({}));
-    // Unlike a close, an expiry also refuses the calls that the client makes while it serves one.
-    exchange.incoming.isDraining = () => true;
-    exchange.outgoing.refusal = () => (exchange.isServing ? undefined : draining);
-    exchange.incoming.endStreams(indefiniteFailure('DRAINING', reason), 'all');
-    await drained;
-    this.end(reason, closeCode.unavailable);
+    if (expiresAt !== undefined)
+      this.#expiry = new Expiry(this.link, expiresAt.getTime(), clock, () =>
+        this.end('the credentials have expired', closeCode.unavailable),
+      );
   }
 
   /**
@@ -154,7 +154,8 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
     this.isEnded = true;
     this.#partialBytes = 0;
     this.#stopHeartbeat?.();
-    clearTimeout(this.#expiryTimer);
+    this.#expiry?.stop();
+    this.#heap?.leave();
     const text = printable(reason);
     if (code === undefined) this.#socket.terminate();
     else this.#socket.close(code, text.replace(/[^ -~]/g, '?').slice(0, closeReasonBytesMax));
@@ -166,7 +167,7 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
   send(message: Uint8Array, onWritten: () => void): void {
     let at = 0;
     this.#tcp?.cork();
-    for (; this.#needsPieces && message.length - at > batchBytesMax; at += batchBytesMax)
+    for (; this.#hello?.needsPieces && message.length - at > batchBytesMax; at += batchBytesMax)
       this.#socket.send(message.subarray(at, at + batchBytesMax));
     this.#socket.send(at === 0 ? message : message.subarray(at), () => {
       onWritten();
@@ -177,8 +178,10 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
     this.#host.budget.update(this);
   }
 
-  admits(bytes: number): boolean {
-    return bytes <= smallBytes || this.#host.budget.reserve(this, bytes);
+  reserve(bytes: number, method: string): Failure | undefined {
+    const failure = this.#host.budget.reserve(this, bytes);
+    if (failure !== undefined) this.#host.onBuffersFull(this.handle?.id ?? '', method);
+    return failure;
   }
 
   onFull(forcedBytes: number): void {
@@ -242,11 +245,8 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
       // This forgets longer headers: only the rest of the last read can belong to the next message.
       this.#partialBytes = Math.min(this.#partialBytes, this.#lastReadBytes);
       if (message.length > batchBytesMax) checkSingleItem(message);
-      this.#unconfirmedBytes += message.length;
-      if (this.#unconfirmedBytes >= receiptBytes) {
-        this.#unconfirmedBytes = 0;
-        this.link.push({ type: 'beat' }, 'bounded');
-      }
+      this.#confirm(message.length);
+      this.#expiry?.check();
       this.link.receive(plainView(message));
       this.#host.budget.update(this);
     } catch (error) {
@@ -255,18 +255,26 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
     }
   }
 
+  #confirm(bytes: number): void {
+    this.#unconfirmedBytes += bytes;
+    if (this.#unconfirmedBytes < receiptBytes) return;
+    this.#unconfirmedBytes = 0;
+    this.link?.push({ type: 'beat' }, 'bounded');
+  }
+
   #onHandshake(message: Buffer): void {
     const onHello = this.#onHello;
     this.#onHello = undefined;
     if (onHello === undefined) throw new DecodeError('received a second message before the welcome');
     const hello = readHello(message);
-    this.#needsPieces = hello?.needsPieces ?? false;
-    if (hello !== undefined) onHello(hello);
-    else
-      this.end(
+    if (hello === undefined)
+      return this.end(
         'client and server have no protocol version in common: upgrade the older',
         closeCode.versionMismatch,
       );
+    const { credentials, ...rest } = hello;
+    this.#hello = rest;
+    onHello(credentials);
   }
 }
 

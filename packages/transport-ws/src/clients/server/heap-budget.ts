@@ -1,53 +1,217 @@
-/** Limits the heap that the decoded values and the open calls of all clients take. */
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { HeapAccounts, HeapCharge } from '../../calls/exchange-link.js';
-
-/** Streams and larger values leave this share of the budget to small calls. */
-const reservedShare = 1 / 4;
-/** Charges that wait are tried again this often. Waking them at each release would take quadratic time. */
-const retryMs = 10;
-
 /**
- * Grants an id at most as much as stays free, so that one id gets at most half of the budget (Choudhury and Hahne,
- * "Dynamic queue length thresholds", 1998). Charges outlast their connection, because handlers do.
+ * Limits the heap that the open calls and decoded values of all clients take. A charge lasts until its handler ends, also
+ * after its connection has, because cutting a client frees nothing while a handler waits for a database.
  */
-export class HeapBudget implements HeapAccounts {
-  readonly #bytesMax: number;
-  readonly #byId = new Map<string, number>();
-  readonly #orphans = new FinalizationRegistry<HeapCharge>((charge) => charge.set(0));
-  #bytes = 0;
+import { setTimeout as sleep } from 'node:timers/promises';
+import { definiteFailure } from '../../calls/exchange-error.js';
+import type { CallItem, Failure } from '../../calls/exchange-items.js';
+import type { CallCharge, HeapAccount, ItemCharge } from '../../calls/heap-account.js';
+import { decodedBytesMax } from './decoded-size.js';
+
+/** Memory of an open call or stream without its input. A waiting generator was measured at 4.6 kB. */
+const callOverheadBytes = 6 * 1024;
+/** A call that takes at most this much is small. */
+const smallCallBytes = 32 * 1024;
+/** This share of the budget is for small calls only, so that streams and large values cannot block them. */
+const reservedShare = 1 / 4;
+/** Values that wait are tried again this often. Waking them at each release would take quadratic time. */
+const retryMs = 10;
+/** The item of a stream has no deadline. It waits at most this long. */
+const itemWaitMsMax = 10_000;
+
+const exhausted = definiteFailure('TOO_MANY_CALLS', 'the server has reached heapBytesMax: retry later');
+const tooLarge = definiteFailure(
+  'TOO_LARGE',
+  "the value could never fit into the server's heapBytesMax: split it, or raise that limit",
+);
+
+/** Learns that a value of a client did not fit. */
+export type ShortageListener = (action: 'delayed' | 'refused', id: string, method: string) => void;
+
+/** A part of the budget. */
+interface Pool {
+  readonly bytesMax: number;
+  bytes: number;
+}
+
+/** The heap of all clients. */
+export class HeapBudget {
+  readonly reserve: Pool;
+  readonly general: Pool;
+  readonly onShortage: ShortageListener;
+  /** The ids that have a connection or a charge. */
+  readonly accounts = new Map<string, Account>();
+  /** Releases the charges of handlers that wait for a promise that nothing can settle any more. */
+  readonly orphans = new FinalizationRegistry<Charge>((charge) => charge.release());
   #nextTry: Promise<void> | undefined;
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+  constructor(bytesMax: number, onShortage: ShortageListener) {
+    this.reserve = { bytesMax: bytesMax * reservedShare, bytes: 0 };
+    this.general = { bytesMax: bytesMax * (1 - reservedShare), bytes: 0 };
+    this.onShortage = onShortage;
   }
 
-  get chargeBytesMax(): number {
-    return this.#bytesMax * (1 - reservedShare);
+  /** Returns the account of an id, for a new connection. Call its `leave` when that connection has ended. */
+  join(id: string): Account {
+    const account = this.accounts.getOrInsertComputed(id, () => new Account(id, this));
+    account.connections++;
+    return account;
   }
 
-  open(id: string): HeapCharge {
-    let charged = 0;
-    return {
-      set: (bytes, mayUseReserve = false) => {
-        const held = (this.#byId.get(id) ?? 0) + bytes - charged;
-        const free = (mayUseReserve ? this.#bytesMax : this.chargeBytesMax) - this.#bytes + charged;
-        if (bytes > charged && held > free) return false;
-        if (held === 0) this.#byId.delete(id);
-        else this.#byId.set(id, held);
-        this.#bytes += bytes - charged;
-        charged = bytes;
-        return true;
-      },
-    };
-  }
-
+  /** Resolves when it is time to try again a charge that did not fit. */
   nextTry(): Promise<void> {
     this.#nextTry ??= sleep(retryMs).then(() => (this.#nextTry = undefined));
     return this.#nextTry;
   }
+}
 
-  releaseWith(owner: object, charge: HeapCharge): void {
-    this.#orphans.register(owner, charge);
+/**
+ * What one id holds of a pool. Together with a new charge, that may be at most as much as is free (Choudhury and Hahne,
+ * "Dynamic queue length thresholds", 1998). So many charges of one id take about half of the pool at most.
+ */
+class Share {
+  bytes = 0;
+  readonly #pool: Pool;
+
+  constructor(pool: Pool) {
+    this.#pool = pool;
+  }
+
+  fits(bytes: number): boolean {
+    return this.bytes + bytes <= this.#pool.bytesMax - this.#pool.bytes;
+  }
+
+  add(bytes: number): void {
+    this.bytes += bytes;
+    this.#pool.bytes += bytes;
+  }
+}
+
+/** The heap of one id. */
+export class Account implements HeapAccount {
+  readonly budget: HeapBudget;
+  readonly reserve: Share;
+  readonly general: Share;
+  connections = 0;
+  readonly #id: string;
+
+  constructor(id: string, budget: HeapBudget) {
+    this.#id = id;
+    this.budget = budget;
+    this.reserve = new Share(budget.reserve);
+    this.general = new Share(budget.general);
+  }
+
+  chargeCall({ type, method, payload }: CallItem, isBehind: boolean): CallCharge | Failure {
+    const bytes = callOverheadBytes + decodedBytesMax(payload);
+    const isCall = type === 'call';
+    const charge = new Charge(this, method);
+    if (!(isCall && isBehind) && charge.take(bytes, isCall)) return charge;
+    if (this.isTooLarge(bytes)) return this.refuse(method, tooLarge);
+    // The bound is far above what ordinary values take, so a call waits. A stream has no deadline, and must not wait.
+    if (!isCall || !charge.take(callOverheadBytes, true)) return this.refuse(method, exhausted);
+    charge.wantedBytes = bytes;
+    return charge;
+  }
+
+  chargeItems(method: string, owner: object): ItemCharge {
+    const charge = new Charge(this, method);
+    charge.releaseWith(owner);
+    return charge;
+  }
+
+  checkAnswer(method: string, payload: Uint8Array): Failure | undefined {
+    return this.isTooLarge(decodedBytesMax(payload)) ? this.refuse(method, tooLarge) : undefined;
+  }
+
+  /** Returns whether a charge would not even fit into an unused budget. */
+  isTooLarge(bytes: number): boolean {
+    return bytes > this.budget.general.bytesMax;
+  }
+
+  /** Reports a refusal, and returns its failure. */
+  refuse(method: string, failure: Failure): Failure {
+    this.budget.onShortage('refused', this.#id, method);
+    return failure;
+  }
+
+  reportDelay(method: string): void {
+    this.budget.onShortage('delayed', this.#id, method);
+  }
+
+  /** Notes that a connection has ended. */
+  leave(): void {
+    this.connections--;
+    this.dropIfUnused();
+  }
+
+  dropIfUnused(): void {
+    if (this.connections > 0 || this.reserve.bytes + this.general.bytes > 0) return;
+    if (this.budget.accounts.get(this.#id) === this) this.budget.accounts.delete(this.#id);
+  }
+}
+
+/** The heap of one call, or of the current item of one stream. */
+class Charge implements CallCharge, ItemCharge {
+  /** The size that it waits for; 0 if it does not wait. */
+  wantedBytes = 0;
+  readonly #account: Account;
+  readonly #method: string;
+  #share: Share | undefined;
+  #bytes = 0;
+
+  constructor(account: Account, method: string) {
+    this.#account = account;
+    this.#method = method;
+  }
+
+  get isWaiting(): boolean {
+    return this.wantedBytes > 0;
+  }
+
+  /** Replaces the charge, if the new one fits. Returns whether it does. */
+  take(bytes: number, isCall: boolean): boolean {
+    const { reserve, general } = this.#account;
+    const share = isCall && bytes <= smallCallBytes && reserve.fits(bytes) ? reserve : general;
+    if (!share.fits(bytes)) return false;
+    this.#share?.add(-this.#bytes);
+    share.add(bytes);
+    this.#share = share;
+    this.#bytes = bytes;
+    this.wantedBytes = 0;
+    return true;
+  }
+
+  wait(call: { readonly aborted: boolean }): Promise<void> {
+    return this.#takeWanted(true, () => call.aborted);
+  }
+
+  admit(payload: Uint8Array): Promise<Failure | undefined> | undefined {
+    const bytes = decodedBytesMax(payload);
+    if (this.take(bytes, false)) return undefined;
+    if (this.#account.isTooLarge(bytes)) return Promise.resolve(this.#account.refuse(this.#method, tooLarge));
+    this.wantedBytes = bytes;
+    const untilMs = performance.now() + itemWaitMsMax;
+    return this.#takeWanted(false, () => performance.now() > untilMs).then(() =>
+      this.isWaiting ? this.#account.refuse(this.#method, exhausted) : undefined,
+    );
+  }
+
+  release(): void {
+    this.#share?.add(-this.#bytes);
+    this.#bytes = 0;
+    this.wantedBytes = 0;
+    this.#account.dropIfUnused();
+  }
+
+  releaseWith(owner: object): void {
+    this.#account.budget.orphans.register(owner, this);
+  }
+
+  async #takeWanted(isCall: boolean, isOver: () => boolean): Promise<void> {
+    for (let tries = 0; this.isWaiting && !isOver() && !this.take(this.wantedBytes, isCall); tries++) {
+      if (tries === 0) this.#account.reportDelay(this.#method);
+      await this.#account.budget.nextTry();
+    }
   }
 }

@@ -1,9 +1,9 @@
 /** Options and events of a server, their defaults and their validation. */
 import type { IncomingHttpHeaders } from 'node:http';
-import { getHeapStatistics } from 'node:v8';
 import { InvalidArgumentError } from '@synod/core';
 import {
   describeValue,
+  heapLimit,
   type Optional,
   parseArray,
   parseFunction,
@@ -13,7 +13,7 @@ import {
 } from '@synod/core/toolkit';
 import type { ClientCall } from '../../calls/call-handler.js';
 import type { ExchangeSettings } from '../../calls/exchange-settings.js';
-import { Callbacks, platformClock } from '../../sockets/callbacks.js';
+import { Callbacks } from '../../sockets/callbacks.js';
 import type { CallbackEvent, ListenerEvent } from '../../sockets/events.js';
 import { type ListenOptions, parseListen, type SharedServerOptions } from '../../sockets/listen-options.js';
 import {
@@ -21,16 +21,19 @@ import {
   type HandshakeRateLimits,
 } from '../../sockets/listener/listener-limits.js';
 import type { ListenerSettings } from '../../sockets/listener/listener-settings.js';
+import { platformClock } from '../../sockets/platform-clock.js';
 import { parseLinkLimits } from '../link/link-limits.js';
 import { linkSocketOptions } from '../link/node-link.js';
 import { wrapHandler } from './around.js';
-import { HeapBudget } from './heap-budget.js';
 
 /** What a server knows about a client. Add any properties that your handlers need. */
 export interface ClientIdentity {
-  /** The name by which the server calls the client: 1 to 256 characters. Several connections may share it. */
+  /** Names the client: 1 to 256 characters. Several connections may share it, and its share of `heapBytesMax`. */
   readonly id: string;
-  /** When the credentials expire. Streams end then, and the client connects again with new ones. Default: never. */
+  /**
+   * When the credentials expire. One second earlier, the client connects again with new ones. At that time, the streams
+   * of the old connection end and its new calls are refused; calls that have begun get up to 10 s. Default: never.
+   */
   readonly expiresAt?: Date | undefined;
 }
 
@@ -54,15 +57,24 @@ export interface ServerLimits extends HandshakeRateLimits {
   readonly connectionsPerIdMax: number;
   /** Maximum size of an input, result or item from a client, in bytes; at least 16384. Default 4 MiB. */
   readonly messageBytesMax: number;
-  /** Maximum number of open calls of a connection, in each direction. Default 128. */
+  /** Maximum number of open calls of a connection, in each direction. Further ones wait. Default 128. */
   readonly callsOpenMax: number;
   /** Maximum number of streams that a client has open on a connection. Further ones are refused. Default 1024. */
   readonly streamsOpenMax: number;
-  /** Maximum heap of the open calls and decoded values of all clients, in bytes. Default: a third of the process's limit. */
+  /**
+   * Maximum heap of the open calls and decoded values of all clients, in bytes. A call or item that does not fit waits,
+   * and a new stream is refused. Default: a third of the heap's limit.
+   */
   readonly heapBytesMax: number;
-  /** Maximum total size of the inputs of a connection's open calls, in bytes; at least `messageBytesMax`. Default 4 MiB. */
+  /**
+   * Maximum total size of the inputs of a connection's open calls, in bytes; at least `messageBytesMax`. Its streams may
+   * have as much again. Default 4 MiB.
+   */
   readonly callBytesMax: number;
-  /** Maximum number of bytes that all connections hold together. Beyond it, the largest holder is cut. Default 256 MiB. */
+  /**
+   * Maximum number of encoded bytes that all connections hold together. A call, result or item that would fill more than
+   * three quarters of it fails. If the clients send more than the rest, the largest holder is cut. Default 256 MiB.
+   */
   readonly bufferedBytesMax: number;
   /** Maximum number of entries of a `Map` or `Set` from a client. Default 1000. */
   readonly entriesMax: number;
@@ -72,10 +84,25 @@ export interface ServerLimits extends HandshakeRateLimits {
   readonly deadlineMsMax: number;
   /** Default timeout of the server's calls, in milliseconds. Default 10000. */
   readonly callTimeoutMs: number;
-  /** Maximum number of connections before their hello, and of running authentications. Default 1024. */
+  /** Maximum number of connections that have not sent their credentials, and also of running calls of `authenticate`. Default 1024. */
   readonly pendingHandshakesMax: number;
-  /** Time limit for a new connection to be authenticated, in milliseconds. Default 5000. */
+  /** Time limit for a new connection to send its credentials, and then again for `authenticate`, in milliseconds. Default 5000. */
   readonly handshakeTimeoutMs: number;
+}
+
+/** Says that a value did not fit into the server's memory. Emitted at most once a second for each limit and action. */
+export interface LimitEvent {
+  readonly type: 'limitReached';
+  /** The limit that was reached. */
+  readonly limit: 'heapBytesMax' | 'bufferedBytesMax';
+  /** Whether the call, result or item has to wait, or has failed. */
+  readonly action: 'delayed' | 'refused';
+  /** The client that was affected last. It need not be the one that uses the memory. */
+  readonly id: string;
+  /** The method that was affected last. */
+  readonly method: string;
+  /** How often this has happened since the last such event. */
+  readonly times: number;
 }
 
 /** An event of a server. */
@@ -84,6 +111,7 @@ export type ServerEvent =
   | { readonly type: 'up'; readonly id: string; readonly remote: string }
   /** A connection that was up has ended. */
   | { readonly type: 'down'; readonly id: string; readonly remote: string; readonly reason: string }
+  | LimitEvent
   | ListenerEvent
   | CallbackEvent;
 
@@ -100,8 +128,9 @@ export interface WebSocketServerOptions<Identity extends ClientIdentity> {
   ) => Identity | undefined | Promise<Identity | undefined>;
   /**
    * Wraps every handler and its schema, for logs, traces and rate limits. `next` settles when the handler or its stream
-   * has ended, and rejects with the handler's error. The caller's answer waits for this function, and its error fails the
-   * call. To refuse a call, throw instead of calling `next`.
+   * has ended, and rejects with the handler's error, which reaches the caller even if it is caught. The caller's answer
+   * waits for this function, and an error of this function replaces it. To refuse a call, throw a `CallRefusedError`
+   * instead of calling `next`. Until `next` is called, the connection's later handlers wait. Default: none.
    */
   readonly around?: ((call: ClientCall<Identity>, next: () => Promise<void>) => unknown) | undefined;
   /**
@@ -135,7 +164,10 @@ export const defaultServerLimits: ServerLimits = {
   messageBytesMax: 4 * 1024 * 1024,
   callsOpenMax: 128,
   streamsOpenMax: 1024,
-  heapBytesMax: Math.min(timerDelayMsMax, Math.floor(getHeapStatistics().heap_size_limit / 3)),
+  // Computed on use, because finding the limit takes time in a worker thread.
+  get heapBytesMax() {
+    return Math.min(2 ** 31 - 1, Math.floor(heapLimit() / 3));
+  },
   callBytesMax: 4 * 1024 * 1024,
   bufferedBytesMax: 256 * 1024 * 1024,
   entriesMax: 1000,
@@ -181,7 +213,6 @@ export function parseServerOptions<Identity extends ClientIdentity>(
     answersBeats: true,
     callbacks,
     guard: callbacks.guard,
-    heap: new HeapBudget(limits.heapBytesMax),
     hidesErrors: true,
     keepsMessages: true,
     // Browsers send cookies.

@@ -1,32 +1,26 @@
 /** A server: authenticates clients, and keeps their connections by id. */
 import type { IncomingHttpHeaders } from 'node:http';
-import { isDate } from 'node:util/types';
 import { InvalidArgumentError } from '@synod/core';
-import {
-  deferred,
-  describeValue,
-  parseFunction,
-  parseKnown,
-  parseString,
-  parseText,
-} from '@synod/core/toolkit';
+import { deferred, describeValue, parseFunction, parseKnown, parseString } from '@synod/core/toolkit';
 import type { WebSocket } from 'ws';
 import type { CallTarget, Connection } from '../../calls/call-handler.js';
 import type { CallPort, CallServer } from '../../calls/call-port.js';
 import type { Exchange } from '../../calls/exchange.js';
 import { definiteFailure, ExchangeError } from '../../calls/exchange-error.js';
-import { createGuardedController } from '../../calls/guarded-signal.js';
 import { type RejectReason, ThrottledCounts } from '../../sockets/events.js';
 import type { ListenAddress } from '../../sockets/listen-options.js';
 import { Listener } from '../../sockets/listener/listener.js';
 import type { RemoteEnd } from '../../sockets/listener/listener-contract.js';
 import { PendingHandshakes } from '../../sockets/listener/listener-limits.js';
 import { type DrainOptions, drain, parseDrainMs } from '../link/graceful-close.js';
-import { closeCode, type Hello } from '../link/link-handshake.js';
+import { closeCode } from '../link/link-handshake.js';
+import { Authentications } from './authentications.js';
 import { BufferBudget } from './buffer-budget.js';
-import { ClientConnection, type ConnectionHost, renewalMs } from './client-connection.js';
+import { ClientConnection, type ConnectionHost } from './client-connection.js';
+import { HeapBudget } from './heap-budget.js';
 import {
   type ClientIdentity,
+  type LimitEvent,
   parseServerOptions,
   type ServerSettings,
   type WebSocketServerOptions,
@@ -53,7 +47,10 @@ export interface WebSocketServer<Identity extends ClientIdentity = ClientIdentit
   start(callbacks?: ServerCallbacks<Identity>): Promise<void>;
   /** Returns the ids that have a connection. */
   connected(): readonly string[];
-  /** Returns the connections of an id, oldest first, without those that are being renewed. */
+  /**
+   * Returns the connections of an id, oldest first. Pass one to a call to reach that tab or device. A connection whose
+   * credentials expire within a second is left out, because its client is already opening the next one.
+   */
   connectionsOf(id: string): readonly Connection[];
   /**
    * Ends all connections of an id, including those that are being authenticated. Its clients connect again, so first
@@ -86,15 +83,6 @@ export function createWebSocketServer<Identity extends ClientIdentity>(
   return new Server(parseServerOptions(options));
 }
 
-const idCharactersMax = 256;
-
-/** A call of `authenticate` that has not returned. */
-interface Authentication {
-  readonly controller: AbortController;
-  /** The ids that were disconnected meanwhile. The result may predate the withdrawal of their access. */
-  readonly disconnected: Set<string>;
-}
-
 class Server<Identity extends ClientIdentity> implements WebSocketServer<Identity> {
   readonly '~calls': CallPort<'server'>;
   readonly #settings: ServerSettings<Identity>;
@@ -102,12 +90,13 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
   readonly #pending: PendingHandshakes;
   /** Every connection whose socket is not closed yet. */
   readonly #connections = new Set<ClientConnection>();
-  readonly #authentications = new Map<ClientConnection, Authentication>();
+  readonly #authentications: Authentications<Identity>;
   /** The connections that are up, oldest first. */
   readonly #byId = new Map<string, readonly ClientConnection[]>();
-  /** The connection that each value of the user's code stands for, until it ends. */
-  readonly #byHandle = new Map<unknown, ClientConnection>();
+  /** The connection that each value of the user's code stands for, or `undefined` once it has ended. */
+  readonly #byHandle = new WeakMap<Connection, ClientConnection | undefined>();
   readonly #rejections = new ThrottledCounts<RejectReason>();
+  readonly #shortages = new ThrottledCounts<string>();
   readonly #allClosed = deferred();
   #clients = 0;
   #callbacks: ServerCallbacks<Identity> = {};
@@ -121,7 +110,7 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
     this['~calls'] = {
       role: 'server',
       settings,
-      exchangeWith: (id, method) => this.#exchangeWith(id, method),
+      exchangeWith: (target, method) => this.#exchangeWith(target, method),
     };
     this.#pending = new PendingHandshakes(
       clock,
@@ -129,9 +118,18 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
       limits.handshakeTimeoutMs,
       (reason, remote) => this.#onRejected(reason, remote),
     );
+    this.#authentications = new Authentications(settings, {
+      onAuthenticated: (connection, identity) => this.#admit(connection, identity),
+      onTimedOut: ({ remote }) => this.#onRejected('TIMED_OUT', remote),
+    });
     this.#host = {
       settings,
       budget: new BufferBudget(this.#connections, limits.bufferedBytesMax),
+      heap: new HeapBudget(limits.heapBytesMax, (action, id, method) =>
+        this.#onLimit({ limit: 'heapBytesMax', action, id, method }),
+      ),
+      onBuffersFull: (id, method) =>
+        this.#onLimit({ limit: 'bufferedBytesMax', action: 'refused', id, method }),
       onEnded: (connection, reason) => this.#onEnded(connection, reason),
       onClosed: (connection) => {
         this.#connections.delete(connection);
@@ -179,14 +177,12 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
 
   connectionsOf(id: string): readonly Connection[] {
     const connections = this.#byId.get(parseString(id, 'id')) ?? [];
-    return connections
-      .filter(({ isExpiring }) => !isExpiring)
-      .map(({ link }) => link?.connection as Connection);
+    return connections.flatMap(({ handle, isExpiring }) => (isExpiring ? [] : (handle ?? [])));
   }
 
   disconnect(id: string): void {
     parseString(id, 'id');
-    for (const { disconnected } of this.#authentications.values()) disconnected.add(id);
+    this.#authentications.disconnect(id);
     for (const connection of this.#byId.get(id) ?? [])
       connection.end('the server disconnected the client', closeCode.unavailable);
   }
@@ -211,79 +207,64 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
   }
 
   #exchangeWith(target: CallTarget, method: string): Exchange {
-    const isHandle = typeof target === 'object' && target !== null;
-    const id = parseString(isHandle ? target.id : target, 'id');
-    const refuse = (...failure: Parameters<typeof definiteFailure>): never => {
-      throw new ExchangeError(id, method, definiteFailure(...failure));
-    };
-    // Also while the id has only one connection, so that the mistake shows before a user opens a second tab.
-    if (!isHandle && this.#settings.limits.connectionsPerIdMax > 1)
+    const exchange = this.#connectionOf(target)?.link?.exchange;
+    // A close waits for open calls, so their handlers may still call their callers.
+    const isClosed = this.#closing !== undefined && !exchange?.isServing;
+    if (exchange !== undefined && !isClosed) return exchange;
+    const id = typeof target === 'string' ? target : target.id;
+    const failure = isClosed
+      ? definiteFailure('CLOSED', 'the server is closed')
+      : definiteFailure('NOT_CONNECTED', `the client ${describeValue(id)} is not connected`);
+    throw new ExchangeError(id, method, failure);
+  }
+
+  #connectionOf(target: CallTarget): ClientConnection | undefined {
+    if (typeof target !== 'string') {
+      if (this.#byHandle.has(target)) return this.#byHandle.get(target);
       throw new InvalidArgumentError(
-        `the id ${describeValue(id)} may have several connections: pass a handler's connection or one of connectionsOf(id), or set limits.connectionsPerIdMax to 1`,
+        "the target of the call is no connection of this server: pass a handler's connection or one of connectionsOf(id), and no copy of it",
       );
-    const exchange = (isHandle ? this.#byHandle.get(target) : this.#byId.get(id)?.at(-1))?.link?.exchange;
-    if (this.#closing !== undefined && !exchange?.isServing) return refuse('CLOSED', 'the server is closed');
-    return exchange ?? refuse('NOT_CONNECTED', `the client ${describeValue(id)} is not connected`);
+    }
+    if (this.#settings.limits.connectionsPerIdMax === 1) return this.#byId.get(target)?.at(-1);
+    // Also while the id has only one connection, so that the mistake shows before a user opens a second tab.
+    throw new InvalidArgumentError(
+      `the id ${describeValue(target)} may have several connections: pass a handler's connection or one of connectionsOf(id), or set limits.connectionsPerIdMax to 1`,
+    );
   }
 
   #onSocket(socket: WebSocket, end: RemoteEnd, headers: IncomingHttpHeaders): void {
-    const connection = new ClientConnection(socket, end, this.#host, (hello) => {
-      void this.#authenticate(connection, hello, headers);
-    });
+    const connection = new ClientConnection(socket, end, this.#host, (credentials) =>
+      this.#onHello(connection, credentials, headers),
+    );
     this.#connections.add(connection);
   }
 
-  async #authenticate(
-    connection: ClientConnection,
-    hello: Hello,
-    headers: IncomingHttpHeaders,
-  ): Promise<void> {
-    const { authenticate, guard, clock, limits: ownLimits } = this.#settings;
-    // Newcomers must not displace a running authentication, or under load none would ever end.
-    if (this.#authentications.size >= ownLimits.pendingHandshakesMax)
+  #onHello(connection: ClientConnection, credentials: string, headers: IncomingHttpHeaders): void {
+    if (this.#authentications.isFull)
       return connection.end('the server has reached its limit pendingHandshakesMax', closeCode.unavailable);
     this.#pending.remove(connection.remote);
-    const stopTimer = clock.after(ownLimits.handshakeTimeoutMs, () => {
-      this.#onRejected('TIMED_OUT', connection.remote);
-      connection.end('authenticate did not return within handshakeTimeoutMs', closeCode.unavailable);
-    });
-    const controller = createGuardedController(guard);
-    const { signal } = controller;
-    signal.addEventListener('abort', stopTimer);
-    const disconnected = new Set<string>();
-    this.#authentications.set(connection, { controller, disconnected });
-    try {
-      const { credentials, limits, instance } = hello;
-      const identity = await authenticate({ credentials, headers, remote: connection.remote, signal });
-      this.#authentications.delete(connection);
-      if (connection.isEnded) return;
-      if (!identity) return connection.end('the server refused the credentials', closeCode.refused);
-      const id = parseId(identity);
-      if (parseExpiry(identity) <= Date.now() + renewalMs)
-        return connection.end('the credentials have expired', closeCode.unavailable);
-      connection.instance = instance;
-      // The client still waits for answers on a connection that expires.
-      for (const earlier of this.#byId.get(id) ?? [])
-        if (earlier.instance === instance && !earlier.isExpiring)
-          earlier.end('the client has connected again');
-      const obstacle = this.#obstacleFor(id, instance, disconnected);
-      if (obstacle !== undefined) return connection.end(obstacle, closeCode.unavailable);
-      connection.admit(identity, limits);
-      this.#onUp(connection, identity);
-    } catch (error) {
-      this.#authentications.delete(connection);
-      if (!signal.aborted) guard.report('authenticate', error);
-      connection.end('the server could not check the credentials', closeCode.unavailable);
-    } finally {
-      stopTimer();
-    }
+    void this.#authentications.run(connection, credentials, headers);
+  }
+
+  #admit(connection: ClientConnection, identity: Identity): void {
+    // The server may not have noticed that the client has lost its earlier connection. But on one that expires, the
+    // client still waits for answers.
+    const twin = this.#byId
+      .get(identity.id)
+      ?.find(({ instance, isExpiring }) => instance === connection.instance && !isExpiring);
+    // The authentication of an abandoned attempt can end after that of the next one.
+    if (twin !== undefined)
+      (twin.serial < connection.serial ? twin : connection).end('the client has connected again');
+    if (connection.isEnded) return;
+    const obstacle = this.#obstacleFor(identity.id, connection);
+    if (obstacle === undefined) this.#onUp(connection, identity);
+    else connection.end(obstacle, closeCode.unavailable);
   }
 
   /** Returns why an authenticated client cannot be admitted now. */
-  #obstacleFor(id: string, instance: string, disconnected: ReadonlySet<string>): string | undefined {
+  #obstacleFor(id: string, { instance }: ClientConnection): string | undefined {
     const { clientsMax, connectionsPerIdMax } = this.#settings.limits;
     if (this.#closing !== undefined) return 'the server was closed';
-    if (disconnected.has(id)) return 'the server disconnected the client';
     if (this.#clients >= clientsMax) return 'the server has reached its limit clientsMax';
     const others = this.#byId.get(id)?.filter((other) => other.instance !== instance) ?? [];
     if (others.length >= connectionsPerIdMax)
@@ -296,7 +277,7 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
     const { remote } = connection;
     const others = this.#byId.get(id) ?? [];
     const handle: Connection = Object.freeze({ id });
-    if (connection.link !== undefined) connection.link.connection = handle;
+    connection.admit(identity, handle);
     this.#byHandle.set(handle, connection);
     this.#byId.set(id, others.concat(connection));
     this.#clients++;
@@ -306,13 +287,12 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
   }
 
   #onEnded(connection: ClientConnection, reason: string): void {
-    const { remote, link } = connection;
+    const { remote, handle } = connection;
     const { callbacks, guard } = this.#settings;
-    this.#authentications.get(connection)?.controller.abort();
-    this.#authentications.delete(connection);
-    if (link === undefined) return callbacks.onEvent({ type: 'handshakeFailed', remote, reason });
-    const id = link.peer;
-    this.#byHandle.delete(link.connection);
+    this.#authentications.abort(connection);
+    if (handle === undefined) return callbacks.onEvent({ type: 'handshakeFailed', remote, reason });
+    const { id } = handle;
+    this.#byHandle.set(handle, undefined);
     const others = this.#byId.get(id)?.filter((other) => other !== connection) ?? [];
     if (others.length > 0) this.#byId.set(id, others);
     else this.#byId.delete(id);
@@ -321,23 +301,15 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
     if (others.length === 0) guard.run('onClientDown', () => this.#callbacks.onClientDown?.(id, reason));
   }
 
+  #onLimit(details: Omit<LimitEvent, 'type' | 'times'>): void {
+    const times = this.#shortages.add(`${details.limit} ${details.action}`, this.#settings.clock.now());
+    // Later, because the listener may end a connection that is in the middle of sending an item.
+    if (times > 0)
+      queueMicrotask(() => this.#settings.callbacks.onEvent({ type: 'limitReached', ...details, times }));
+  }
+
   #onRejected(reason: RejectReason, remote: string): void {
     const times = this.#rejections.add(reason, this.#settings.clock.now());
     if (times > 0) this.#settings.callbacks.onEvent({ type: 'connectionRejected', reason, remote, times });
   }
-}
-
-function parseExpiry({ expiresAt }: ClientIdentity): number {
-  if (expiresAt === undefined) return Number.POSITIVE_INFINITY;
-  if (isDate(expiresAt) && !Number.isNaN(expiresAt.getTime())) return expiresAt.getTime();
-  throw new InvalidArgumentError(
-    `authenticate returned the expiresAt ${describeValue(expiresAt)}: it must be a Date, such as new Date(claims.exp * 1000)`,
-  );
-}
-
-function parseId({ id }: ClientIdentity): string {
-  if (typeof id === 'string' && id !== '' && id.length <= idCharactersMax) return parseText(id, 'id');
-  throw new InvalidArgumentError(
-    `authenticate returned the id ${describeValue(id)}: it must return undefined, or an object whose id is a string of 1 to ${idCharactersMax} characters`,
-  );
 }

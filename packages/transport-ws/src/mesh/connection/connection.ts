@@ -102,6 +102,8 @@ export class Connection implements ExchangeLink {
   tcp: Socket | undefined;
   /** The negotiated protocol version (0 until the handshake has completed). */
   version = 0;
+  /** The smaller of the two ends' `frameBytesMax` (0 until the handshake has completed). */
+  messageBytesMax = 0;
   /** Set if this class ended the handshake because of a timeout, too much data or an invalid WebSocket message. */
   rejectReason: RejectReason | undefined;
   /** Whether a hello was refused by either side. */
@@ -330,8 +332,12 @@ export class Connection implements ExchangeLink {
     this.peer = peer;
     this.version = version;
     this.#cancelTimer();
-    const { clock, heartbeatMs } = this.#settings;
-    this.outbox.limitFrames(Math.max(theirs.frameBytesMax, handshakeFrameBytesMax));
+    const { clock, heartbeatMs, limits } = this.#settings;
+    this.messageBytesMax = Math.min(
+      limits.frameBytesMax,
+      Math.max(theirs.frameBytesMax, handshakeFrameBytesMax),
+    );
+    this.outbox.limitFrames(this.messageBytesMax);
     const heartbeat = startHeartbeat(clock, heartbeatMs, theirs.heartbeatMs, {
       bytesReceived: () => this.socketBytesRead,
       // No heartbeat is needed while the socket still buffers data: that data will show the peer that this side is
