@@ -79,7 +79,7 @@ it('the copy keeps the state that "synod resync" replaces, also if another node 
   await Promise.all(nodes.map((node) => node.host.close()));
   fs.rmSync(directory, { recursive: true });
   fs.renameSync(copy, directory);
-  fs.rmSync(path.join(directory, 'diverged.mark'));
+  expect(await runSynod(['wal', 'clear-mark', directory, '--accept-data-loss'])).toMatchObject({ code: 0 });
   expect(await runSynod(['recover-quorum', '--data', directory, '--yes'])).toMatchObject({ code: 0 });
   nodes[diverged] = await start(id);
   expect(await read(diverged)).toMatchObject({ value: 'other' });

@@ -199,7 +199,7 @@ describe.each(engines)('%s', (engine) => {
     network.heal();
     await last.node.barrier();
     await call('auth/enable');
-    for (const { storage } of nodes) expect(storage.incarnations.marks?.has(authMark)).toBe(true);
+    for (const { storage } of nodes) expect(storage.incarnations.marks.has(authMark)).toBe(true);
   });
 
   it('a restarted node fails closed until it knows the accounts', async () => {
@@ -237,7 +237,7 @@ it('`auth enable` says that authentication is on if a member fails to confirm it
   const admin = checked(leader, await logIn('root'));
   await admin('auth/enable');
   await admin('auth/disable');
-  await expect.poll(() => last.storage.incarnations.marks?.has(authMark)).toBe(false);
+  await expect.poll(() => last.storage.incarnations.marks.has(authMark)).toBe(false);
 });
 
 it.each([true, false])(

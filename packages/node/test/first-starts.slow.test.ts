@@ -41,7 +41,7 @@ const firstStarts: Record<string, FirstStart> = {
 const stops: Record<string, (storage: MemoryNodeStorage, nodes: AddressedNodes) => void> = {
   'after its first write': ({ incarnations }) => {
     const { mark } = incarnations;
-    incarnations.mark = async (name, text) => await mark?.(name, text).then(hang);
+    incarnations.mark = async (name, text) => await mark(name, text).then(hang);
     incarnations.record = hang;
   },
   'before it has an answer to its join': (_, nodes) => {

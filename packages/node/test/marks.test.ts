@@ -68,7 +68,7 @@ describe.each(engineNames)('with %s', (engine) => {
     expect(await read(follower)).toBe('STATE_DIVERGED');
     await pass(1.5);
     expect(await read(follower)).toBe(1);
-    expect(nodes.storages.get(follower)?.incarnations.marks?.has('diverged')).toBe(false);
+    expect(nodes.storages.get(follower)?.incarnations.marks.has('diverged')).toBe(false);
   });
 
   it('the chosen replica stays in service when no two states are equal, whichever is elected', async () => {
@@ -98,7 +98,7 @@ describe.each(engineNames)('with %s', (engine) => {
     for (const [position, id] of ids.entries()) member(id).counter.total = 10 * position;
     await write();
     await pass(0.5);
-    for (const id of ids) await nodes.storages.get(id)?.incarnations.mark?.('diverged', '1');
+    for (const id of ids) await nodes.storages.get(id)?.incarnations.mark('diverged', '1');
     for (const id of ids) await restart(id);
     await pass(15);
     expect(diverged()).toEqual(ids);
@@ -173,7 +173,7 @@ it('the only voter keeps running when a peer refuses its incarnation', async () 
   transport.handler.onRefused('n2', { code: 'INCARNATION_LOST', reason: 'it has another incarnation' });
   await tick();
   expect(node.state).toBe('running');
-  expect(storage.incarnations.marks?.has('wiped')).toBe(false);
+  expect(storage.incarnations.marks.has('wiped')).toBe(false);
 });
 
 it('a node is not retired by the writes of a copy that was started while it ran, but refuses their witness', async () => {
@@ -209,6 +209,6 @@ it('an older copy stops even if it has made as many writes as it lacks before a 
   const seen = { processId: 77, writes: storage.writeCount };
   transport.handler.onPayload('n2', writeIdentityMessage({ ...own, seen }));
   await tick();
-  expect(storage.incarnations.marks?.get('lost')).toEqual(expect.stringContaining('older copy'));
+  expect(storage.incarnations.marks.get('lost')).toEqual(expect.stringContaining('older copy'));
   await expect(node.failed).rejects.toMatchObject({ code: 'DATA_LOST' });
 });

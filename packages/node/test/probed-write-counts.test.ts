@@ -7,7 +7,7 @@ import { AddressedNodes, addressOf } from './addressed-nodes.js';
 async function onlyVoter(): Promise<AddressedNodes> {
   const nodes = new AddressedNodes('raft');
   nodes.wipe('a');
-  await nodes.storages.get('a')?.incarnations.mark?.('peer-addresses', '[["z", ["z:7000", ""]]]');
+  await nodes.storages.get('a')?.incarnations.mark('peer-addresses', '[["z", ["z:7000", ""]]]');
   await nodes.found(['a']);
   return nodes;
 }

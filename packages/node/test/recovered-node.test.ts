@@ -2,7 +2,6 @@
 import type { NodeId } from '@synod/core';
 import { createMembership } from '@synod/core';
 import { describe, expect, it } from 'vitest';
-import { formerEpochsMark, formerMembersMark } from '../src/identity/epoch.js';
 import { AddressedNodes, addressOf } from './addressed-nodes.js';
 import { Counter } from './counter.js';
 import { engineNames } from './engines.js';
@@ -15,9 +14,9 @@ async function recover(nodes: AddressedNodes, id: NodeId, damagedMark?: string):
   const former = members.known().members;
   const storage = await nodes.copyOfIdentity(id);
   nodes.wipe(id);
-  await storage.incarnations.mark?.(formerEpochsMark, JSON.stringify([epoch]));
-  await storage.incarnations.mark?.(formerMembersMark, JSON.stringify(former));
-  if (damagedMark !== undefined) await storage.incarnations.mark?.(damagedMark, 'the mark is damaged');
+  await storage.incarnations.mark('former-epochs', JSON.stringify([epoch]));
+  await storage.incarnations.mark('former-members', JSON.stringify(former));
+  if (damagedMark !== undefined) await storage.incarnations.mark(damagedMark, 'the mark is damaged');
   await storage.incarnations.admit({ id, founders: three, epoch: '1-0123456789abcdef' });
   const position = { index: 100, term: 1 };
   const writer = await storage.beginSnapshot({ ...position, membership: createMembership([id]) });
@@ -65,8 +64,8 @@ describe.each(engineNames)('with %s', (engine) => {
   });
 
   it.each([
-    [formerEpochsMark, 'RECOVERY_REFUSED'],
-    [formerMembersMark, 'STORAGE_CORRUPT'],
+    ['former-epochs', 'RECOVERY_REFUSED'],
+    ['former-members', 'STORAGE_CORRUPT'],
   ])('a damaged mark %s does not let a recovered node serve beside its majority', async (mark, code) => {
     const nodes = await found();
     await recover(nodes, 'a', mark);

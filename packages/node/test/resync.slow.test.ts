@@ -127,7 +127,7 @@ it('a resync is dropped if a voter that was not compared becomes the leader befo
 
 it('a resync names the choice of a state if all voters have diverged', async () => {
   const cluster = await Cluster.of('raft', three);
-  for (const id of three) await cluster.storages.get(id)?.incarnations.mark?.('diverged', '1');
+  for (const id of three) await cluster.storages.get(id)?.incarnations.mark('diverged', '1');
   for (const id of three) cluster.restart(id);
   await cluster.pass(3000);
   const refusals = await Promise.all(three.map((id) => cluster.resync(id).catch(String)));

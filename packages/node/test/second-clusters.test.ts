@@ -1,6 +1,5 @@
 /** Empty disks found no second cluster while a listed node has data. */
 import { describe, expect, it } from 'vitest';
-import { seededEpochMark } from '../src/identity/epoch.js';
 import { AddressedNodes } from './addressed-nodes.js';
 import { engineNames } from './engines.js';
 
@@ -24,8 +23,7 @@ describe.each(engineNames)('with %s', (engine) => {
     async (seeded) => {
       const nodes = new AddressedNodes(engine);
       for (const id of three) nodes.wipe(id);
-      for (const id of seeded)
-        await nodes.storages.get(id)?.incarnations.mark?.(seededEpochMark, '1-01234567');
+      for (const id of seeded) await nodes.storages.get(id)?.incarnations.mark('seeded-epoch', '1-01234567');
       for (const id of three) nodes.launch(id, 'new', three);
       await nodes.pass(2000);
       expect(three.filter((id) => nodes.isAdmitted(id))).toEqual([]);
@@ -36,7 +34,7 @@ describe.each(engineNames)('with %s', (engine) => {
   it('a seeded cluster admits an empty new member, and a wiped founder does not stop it', async () => {
     const nodes = new AddressedNodes(engine);
     for (const id of three) nodes.wipe(id);
-    for (const id of three) await nodes.storages.get(id)?.incarnations.mark?.(seededEpochMark, '1-01234567');
+    for (const id of three) await nodes.storages.get(id)?.incarnations.mark('seeded-epoch', '1-01234567');
     await nodes.found(three);
     await nodes.join('d', 'a', 'voter');
     nodes.wipe('c');

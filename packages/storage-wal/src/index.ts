@@ -28,6 +28,7 @@ export { openWalDirectory, useOwnDirectory, useWalDirectory } from './disk/open-
 export { checkWalDirectory, claimWalDirectory } from './disk/own-files.js';
 export { ownerOnly } from './disk/owner-only.js';
 export { StorageLockedError, StorageLostError } from './errors.js';
+export { readWalMarks, removeWalMark, type UnprefixedMark } from './files/marks.js';
 export { inspectWal } from './inspect/inspect-wal.js';
 export type * from './inspect/inspection.js';
 export { readSalvageableWal, readWal, type WalContents } from './inspect/read-wal.js';

@@ -34,7 +34,7 @@ it('accepts other files and empty volumes, and does not take a similar name for 
   for (const folder of ['wal/lost+found', 'snapshots/lost+found'])
     await fs.mkdir(join(directory, folder), { recursive: true });
   const storage = await openWalDirectory(directory);
-  expect(storage.incarnations.marks?.size).toBe(0);
+  expect(storage.incarnations.marks.size).toBe(0);
   await storage.close();
 });
 
@@ -46,19 +46,19 @@ it('leaves files alone that appear later, and only end like its own', async () =
   await plant(...names, 'book.mark', 'water.mark/a', 'lost.mark');
   const storage = await openWalDirectory(directory);
   // A recovery deletes the marks, and `lost.mark` is a damaged one.
-  expect([...(storage.incarnations.marks?.keys() ?? [])]).toEqual(['lost']);
+  expect([...storage.incarnations.marks.keys()]).toEqual(['lost']);
   await storage.close();
   for (const name of names) expect(await fs.readFile(join(directory, name), 'utf8')).toBe(text);
 });
 
 it("refuses to set a mark that it would take for the application's file once it is damaged", async () => {
   const storage = await openWalDirectory(directory);
-  await expect(storage.incarnations.mark?.('book', 'a reason')).rejects.toThrow('begin with "synod-"');
-  await storage.incarnations.mark?.('synod-book', 'a reason');
+  await expect(storage.incarnations.mark('book', 'a reason')).rejects.toThrow('begin with "synod-"');
+  await storage.incarnations.mark('synod-book', 'a reason');
   await storage.close();
   await plant('synod-book.mark');
   const reopened = await openWalDirectory(directory);
-  expect([...(reopened.incarnations.marks?.keys() ?? [])]).toEqual(['synod-book']);
+  expect([...reopened.incarnations.marks.keys()]).toEqual(['synod-book']);
   await reopened.close();
 });
 

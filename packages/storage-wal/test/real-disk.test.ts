@@ -115,10 +115,7 @@ describe('a storage on the real disk', () => {
 
   it.each<[string, (storage: NodeStorage) => unknown]>([
     ['syncing the end of the log', () => undefined],
-    [
-      'writing the incarnation register',
-      (storage) => storage.incarnations.mark?.('lost', '').catch(() => {}),
-    ],
+    ['writing the incarnation register', (storage) => storage.incarnations.mark('lost', '').catch(() => {})],
   ])('rejects `failed` without another save after an error in %s', async (step, act) => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     onTestFinished(() => void vi.useRealTimers());

@@ -3,9 +3,16 @@
 import * as path from 'node:path';
 import { base64Of, MemberNames } from '@synod/etcd-server/internal';
 import { parseIntegerText } from '@synod/etcd-server/internal/http';
-import { readMachineKind, storeKind, withDirectory } from '@synod/node/internal';
+import {
+  doubtsOf,
+  type FoundDoubt,
+  markRefusal,
+  readMachineKind,
+  storeKind,
+  withDirectory,
+} from '@synod/node/internal';
 import { type ClearMarkOptions, clearMark } from '@synod/node/system';
-import { inspectWal, useWalDirectory, type WalInspection } from '@synod/storage-wal';
+import { inspectWal, readWalMarks, useWalDirectory, type WalInspection } from '@synod/storage-wal';
 import type { Command } from 'commander';
 import { dumpDocuments, dumpLines, inspectionLines } from '../offline/wal-report.js';
 import { failure, outputDrained, printJson, printLine, printLines } from './terminal.js';
@@ -22,7 +29,9 @@ const clearMarkRisk = `If the mark is right, the node has forgotten votes and wr
 can lose acknowledged writes, and hand out revisions and fencing tokens again. Clear it only if the directory is the
 node's newest, and the newer data that a peer has seen came from a copy that you do not want. That peer stays refused,
 and must be replaced. While a majority runs, replace the marked node instead.
-After RECOVERY_REFUSED or EPOCH_ENDED, first stop all nodes of the other cluster. Its writes since the recovery are lost.`;
+After RECOVERY_REFUSED or EPOCH_ENDED, first stop all nodes of the other cluster. Its writes since the recovery are lost.
+After STATE_DIVERGED, the node serves its state again, although the other nodes have outvoted it. Clear that mark only to
+recover or back up this state. While a majority runs, use synod resync instead.`;
 
 /** Adds the command. */
 export function addWalCommand(program: Command): void {
@@ -47,8 +56,10 @@ Reads the identity, every batch of the log and every snapshot of a stopped node.
   corruption    Acknowledged data is damaged or missing. With three or more voters, the node repairs it from its peers
                 when it starts. Without an intact majority, use synod recover-quorum, or restore a backup.
   leftover      An incomplete or replaced file that a crash left. The node removes it when it is no longer needed.
+  mark          The node has recorded that its data may be wrong or outdated, for example that its state has diverged.
 
 Exit codes: 0 intact, 19 torn tail, 10 corruption, 13 a node is running on it, 2 not the directory of a node.
+A mark gives the exit code of its error: 1, 10, 11, 17 or 21.
 
 Example:
   $ synod wal verify ./synod-data/n1`,
@@ -79,7 +90,7 @@ Example:
 function addClearMark(wal: Command): void {
   wal
     .command('clear-mark <dir>')
-    .description('let a node start again that a mark in its directory has stopped')
+    .description('remove a mark that keeps a node from starting, or from being recovered')
     .option('--accept-data-loss', 'remove the mark; without this, only print it')
     .addHelpText('after', `\n${clearMarkRisk}\n\nExample:\n  $ synod wal clear-mark ./synod-data/n1`)
     .action(async (directory: string, { acceptDataLoss }: ClearMarkOptions) => {
@@ -88,16 +99,29 @@ function addClearMark(wal: Command): void {
       const outcome = acceptDataLoss
         ? 'The mark was removed.'
         : 'Nothing was changed. Use --accept-data-loss to remove the mark.';
-      printLines([`Mark: ${mark}`, '', ...clearMarkRisk.split('\n'), '', outcome]);
+      printLines([
+        ...mark.split('\n').map((each) => `Mark: ${each}`),
+        '',
+        ...clearMarkRisk.split('\n'),
+        '',
+        outcome,
+      ]);
     });
 }
 
 async function verify(directory: string, flags: VerifyFlags): Promise<void> {
-  const inspection = await useWalDirectory(directory, (fileSystem) => inspectWal(fileSystem));
+  const { inspection, doubts } = await useWalDirectory(directory, async (fileSystem) => ({
+    inspection: await inspectWal(fileSystem),
+    doubts: doubtsOf(await readWalMarks(fileSystem)),
+  }));
   const names = await MemberNames.read(directory);
-  if (flags.json === true) printJson(documentOf(inspection));
+  if (flags.json === true) printJson(documentOf(inspection, doubts));
   else
-    for (const line of inspectionLines(inspection)) printLine(withDirectory(names.inText(line), directory));
+    for (const line of inspectionLines(inspection, doubts))
+      printLine(withDirectory(names.inText(line), directory));
+  const [doubt] = doubts;
+  if (doubt !== undefined && inspection.verdict !== 'corrupt')
+    throw failure(doubt.code, withDirectory(markRefusal(directory, doubt).message, directory));
   failUnlessIntact(directory, inspection);
 }
 
@@ -114,12 +138,19 @@ function failUnlessIntact(directory: string, { verdict, findings }: WalInspectio
 }
 
 /** Converts byte arrays and maps, which JSON cannot represent. */
-function documentOf({ identity, log, ...rest }: WalInspection): object {
+function documentOf({ identity, log, ...rest }: WalInspection, doubts: readonly FoundDoubt[]): object {
   const { hardState, ...state } = log;
   return {
     ...rest,
     identity: identity && { ...identity, peers: Object.fromEntries(identity.peers) },
     log: { ...state, hardStateBase64: hardState && base64Of(hardState) },
+    marks: doubts.map(({ name, text, code, meaning, wayOut }) => ({
+      name,
+      text,
+      code,
+      meaning,
+      advice: wayOut,
+    })),
   };
 }
 

@@ -4,6 +4,7 @@
 
 import type { Entry } from '@synod/core';
 import { base64Of, describeCommand } from '@synod/etcd-server/internal';
+import type { FoundDoubt } from '@synod/node/internal';
 import { decodeHardState as decodePaxosState, formatBallot } from '@synod/paxos';
 import { decodeHardState as decodeRaftState } from '@synod/raft';
 import type {
@@ -30,8 +31,8 @@ const verdicts: Readonly<Record<WalInspection['verdict'], string>> = {
   corrupt: 'corrupt: acknowledged data is damaged or missing',
 };
 
-/** Formats an inspection as lines of text. */
-export function inspectionLines(inspection: WalInspection): readonly string[] {
+/** Formats an inspection, and the doubts among the marks of the disk, as lines of text. */
+export function inspectionLines(inspection: WalInspection, doubts: readonly FoundDoubt[]): readonly string[] {
   const { identity, segments, snapshots, log, findings, closedMark, verdict } = inspection;
   return [
     ...(identity === undefined
@@ -51,7 +52,14 @@ export function inspectionLines(inspection: WalInspection): readonly string[] {
     logLine(log),
     closedMark ? 'closed cleanly' : 'not closed cleanly: the process was killed or crashed',
     ...findings.flatMap(findingLines),
-    verdicts[verdict],
+    ...doubts.flatMap(({ name, text, meaning, wayOut }) => [
+      `mark: ${name} (${text})`,
+      `  meaning: ${meaning}`,
+      `  to do: ${wayOut}`,
+    ]),
+    doubts.length > 0 && verdict !== 'corrupt'
+      ? 'marked: the files are readable, but the node has recorded that its data may be wrong or outdated'
+      : verdicts[verdict],
   ];
 }
 

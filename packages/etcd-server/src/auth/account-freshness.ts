@@ -1,5 +1,6 @@
 /** Decides whether a node's own copy of the accounts is recent enough to check a request without asking the leader. */
 import { type LogIndex, SynodError } from '@synod/core';
+import { storedMark, storeMark } from '@synod/node/internal';
 import type { ReplicatedKv } from '../replication/replicated-kv.js';
 
 /** Name of the mark (a durable note in the storage) that a node keeps while authentication is enabled. */
@@ -23,7 +24,7 @@ export class AccountFreshness {
   constructor(kv: ReplicatedKv, isEnabled: () => boolean) {
     this.#kv = kv;
     this.#isEnabled = isEnabled;
-    this.#isMarked = kv.node.platform.storage.incarnations.marks?.has(authMark) === true;
+    this.#isMarked = storedMark(kv.node.platform.storage, authMark) !== undefined;
     // Deferred, because the store reports a change while the node is still applying it.
     kv.machine.subscribe({ onMetadata: () => queueMicrotask(() => this.#updateMark()) });
   }
@@ -82,6 +83,6 @@ export class AccountFreshness {
   }
 
   async #writeMark(isSet: boolean): Promise<void> {
-    await this.#kv.node.platform.storage.incarnations.mark?.(authMark, isSet ? 'true' : undefined);
+    await storeMark(this.#kv.node.platform.storage, authMark, isSet ? 'true' : undefined);
   }
 }

@@ -8,6 +8,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { Clock } from '@synod/core';
+import { storedMark, storeMark } from '@synod/node/internal';
 import { sleep } from '@synod/node/internal/tasks';
 import { encodeControl } from '../kv/index.js';
 import { checkNotFrozen, type ReplicatedKv } from '../replication/replicated-kv.js';
@@ -73,7 +74,7 @@ export class ProcessLeases {
     const { platform, appliedIndex } = this.#kv.node;
     const areAllOwn = this.#left?.every((id) => this.#kv.machine.leaseTtl(id) === undefined);
     const owner = (areAllOwn && platform.processes?.own()) || '';
-    await platform.storage.incarnations.mark?.(markName, `${appliedIndex}\n${owner}`).catch(() => {
+    await storeMark(platform.storage, markName, `${appliedIndex}\n${owner}`).catch(() => {
       const marks = unsavedMarks.get(platform.clock) ?? new Map<bigint, number>();
       unsavedMarks.set(platform.clock, marks.set(this.#prefix, appliedIndex));
     });
@@ -94,7 +95,7 @@ export class ProcessLeases {
     const { node, machine } = this.#kv;
     await node.ready().catch(() => {});
     const { clock, storage, processes } = node.platform;
-    const [index = 0, owner] = storage.incarnations.marks?.get(markName)?.split('\n') ?? [];
+    const [index = 0, owner] = storedMark(storage, markName)?.split('\n') ?? [];
     // If a damaged mark makes `leftIndex` NaN, no lease is revoked. Leaving them all to expire is always safe.
     const leftIndex = Math.max(
       owner && processes?.hasEnded(owner) ? 0 : Number(index),

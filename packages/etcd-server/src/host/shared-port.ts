@@ -2,6 +2,7 @@
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { isSynodError } from '@synod/core';
 import type { StoreSettings } from '@synod/node';
+import { storeMark } from '@synod/node/internal';
 import type { OpenStore } from '../etcd-server.js';
 import { until } from '../http/http-server.js';
 import { listenOn } from '../http/listeners.js';
@@ -80,10 +81,10 @@ export class SharedPort {
 
   /** The first start needs space for the file, and a full disk must not keep the application from deleting data. */
   async #publish(directory: string, port: number): Promise<SharedAccess> {
-    const { incarnations } = this.#node.platform.storage;
+    const { storage } = this.#node.platform;
     for (let attempt = 1; ; attempt++) {
       try {
-        if (attempt > 1) for (const text of ['true', undefined]) await incarnations.mark?.(roomMark, text);
+        if (attempt > 1) for (const text of ['true', undefined]) await storeMark(storage, roomMark, text);
         return await publishAccess(directory, port);
       } catch (error) {
         const isFull = isSynodError(error) && ['ENOSPC', 'EDQUOT'].includes(Object(error.cause).code);

@@ -99,7 +99,7 @@ export class Divergence {
     const { marks, events } = this.#deps;
     this.#deps.applied.divergence = undefined;
     this.needsComparison = false;
-    for (const doubt of ['disputed', 'diverged']) void marks.set(doubt, undefined);
+    for (const doubt of ['disputed', 'diverged'] as const) void marks.set(doubt, undefined);
     events.emit({ type: 'stateRepaired' });
   }
 

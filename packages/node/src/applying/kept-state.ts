@@ -20,6 +20,7 @@ import {
 import { clear, isEmpty, type NodeMachine } from '../contracts/node-machine.js';
 import type { AppliedState } from '../shared-parts/applied-state.js';
 import type { EngineDriver } from '../shared-parts/engine-driver.js';
+import { storedMark, storeMark } from '../storage-faults/marks.js';
 
 interface Dependencies {
   readonly driver: EngineDriver;
@@ -92,7 +93,7 @@ export async function checkKeptState(
         'createCluster of @synod/node/backup. Otherwise move its file away and start again',
     );
   // A restore, an import and a recovery leave a snapshot without entries. It can be older than the machine's file.
-  const hasStarted = stored.entries.length > 0 || storage.incarnations.marks?.has(startedMark);
+  const hasStarted = stored.entries.length > 0 || storedMark(storage, startedMark) !== undefined;
   if (!hasStarted && !(await equalsSnapshot(machine, storage)))
     throw refusal(
       'it differs from the snapshot in the data directory, which would replace its data',
@@ -103,10 +104,10 @@ export async function checkKeptState(
 /** Records that the kept state belongs to this storage from now on. Call it before the state is changed. */
 export async function claimKeptState(
   { keptState }: NodeMachine<unknown>,
-  { incarnations }: NodeStorage,
+  storage: NodeStorage,
 ): Promise<void> {
-  if (keptState !== null && !incarnations.marks?.has(startedMark))
-    await incarnations.mark?.(startedMark, 'yes');
+  if (keptState !== null && storedMark(storage, startedMark) === undefined)
+    await storeMark(storage, startedMark, 'yes');
 }
 
 function hasCommand({ entries }: RecoveredState): boolean {

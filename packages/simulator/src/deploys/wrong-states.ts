@@ -65,7 +65,7 @@ export async function removeCorrectVoters(
   network.endLoss();
   for (const { id } of wrong) ids.add(id);
   const isUndetected = ({ id, machine }: RuntimeNode) =>
-    ids.has(id) && !machine.disk.incarnations?.marks?.has('diverged');
+    ids.has(id) && !machine.disk.incarnations?.marks.has('diverged');
   const whyUndetected = () => wrong.some(isUndetected) && 'a wrong state was not detected';
   await world.until('wrong states stay out', whyUndetected, 3 * comparedWithinMs);
 

@@ -4,36 +4,29 @@
  */
 
 import type { FileSystem } from '@synod/core';
+import { parseObject } from '@synod/core/toolkit';
 import { readWhole, replaceFile, rootDirectory } from './file-operations.js';
 import { type FileFormat, openHeaderFile, sealHeader } from './sealed-header.js';
 
 const markFormat: FileFormat = { kind: 'synod-mark', version: 1 };
 const markSuffix = '.mark';
 
-/** The marks that a node sets. Like any new name in the data directory, that of a new mark must begin with `synod-`. */
-const nodeMarks = new Set([
-  ...[
-    'lost',
-    'wiped',
-    'damaged',
-    'diverged',
-    'disputed',
-    'disowned',
-    'has-peers',
-    'peer-addresses',
-    'peer-writes',
-  ],
-  ...[
-    'recovering',
-    'former-epochs',
-    'former-members',
-    'recovery-served',
-    'outlived',
-    'superseded',
-    'seeded-epoch',
-  ],
-  ...['auth-enabled', 'leases-left', 'making-room'],
-]);
+/**
+ * The marks whose names lack the prefix `synod-`. Stored data has them, so the list never changes. `@synod/node` has the
+ * table of all marks, which does not compile unless it agrees with this list.
+ */
+const unprefixedMarks = [
+  ...(['lost', 'wiped', 'damaged', 'diverged', 'disputed', 'disowned', 'outlived', 'superseded'] as const),
+  ...(['recovering', 'former-epochs', 'former-members', 'recovery-served', 'seeded-epoch'] as const),
+  ...(['has-peers', 'peer-addresses', 'peer-writes', 'auth-enabled', 'leases-left', 'making-room'] as const),
+];
+
+/**
+ * Name of a node's mark that does not begin with `synod-`.
+ *
+ * @internal
+ */
+export type UnprefixedMark = (typeof unprefixedMarks)[number];
 
 /** Returns whether a name has the form of a mark's name. */
 function isMarkName(name: string): boolean {
@@ -47,7 +40,7 @@ export function isMarkFile(name: string): boolean {
 
 /** Returns whether a mark with this name is recognized even if its file is damaged. No other mark may be set. */
 export function isNodeMark(name: string): boolean {
-  return nodeMarks.has(name) || (name.startsWith('synod-') && isMarkName(name));
+  return unprefixedMarks.some((known) => known === name) || (name.startsWith('synod-') && isMarkName(name));
 }
 
 /** Returns the path of a mark's file. */
@@ -65,6 +58,24 @@ export async function writeMark(
   if (text !== undefined) return writeText(fileSystem, path, text);
   await fileSystem.remove(path);
   await fileSystem.syncDirectory(rootDirectory);
+}
+
+/**
+ * Durably removes a mark from a closed storage, even if its log is damaged.
+ *
+ * @internal
+ */
+export async function removeWalMark(fileSystem: FileSystem, name: string): Promise<void> {
+  if ((await readWalMarks(fileSystem)).has(name)) await writeMark(fileSystem, name, undefined);
+}
+
+/**
+ * Returns the marks of a closed storage, even if its log is damaged.
+ *
+ * @internal
+ */
+export async function readWalMarks(fileSystem: FileSystem): Promise<Map<string, string>> {
+  return await readMarks(fileSystem, await parseObject(fileSystem, 'fileSystem').list(rootDirectory));
 }
 
 /**

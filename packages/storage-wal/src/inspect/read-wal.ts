@@ -10,8 +10,7 @@ import {
 } from '@synod/core';
 import { parseObject } from '@synod/core/toolkit';
 import { StorageCorruptError } from '../errors.js';
-import { rootDirectory } from '../files/file-operations.js';
-import { readMarks } from '../files/marks.js';
+import { readWalMarks } from '../files/marks.js';
 import { recoverLog, recoverPrefix } from '../log/recovery.js';
 import { checkLogExists, requireIdentity } from '../open-wal.js';
 import { damagedMark } from '../salvage.js';
@@ -117,7 +116,7 @@ async function contentsOf(
   log: RecoveredState,
   snapshot: SnapshotMeta | undefined,
 ): Promise<WalContents> {
-  const marks = await readMarks(fileSystem, await fileSystem.list(rootDirectory));
+  const marks = await readWalMarks(fileSystem);
   const state = { ...log, ...(snapshot && { snapshot }) };
   const openSnapshot = async () => snapshot && (await openSnapshotFile(fileSystem, snapshotPath(snapshot)));
   return { identity, damage: marks.get(damagedMark), marks, state, openSnapshot };
