@@ -1,4 +1,5 @@
 /** The public interface of a running node. `internal-node.ts` implements it. */
+/// <reference lib="esnext.disposable" preserve="true" />
 import type { LogIndex, NodeId } from '@synod/core';
 import type { CallOptions } from './calls/call-table.js';
 import type { Applied, SubmitOptions } from './calls/proposals.js';
@@ -208,6 +209,8 @@ export interface ClusterNode<Result> {
    * disk write may still complete. Call again to wait longer.
    */
   close(options?: CloseOptions): Promise<void>;
+  /** Calls `close`, at the end of a block with `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
 
   /**
    * Stops at once, as in a crash. Requests in flight fail. Resolves when the transport and the storage are closed.

@@ -4,6 +4,7 @@
  *
  * @packageDocumentation
  */
+/// <reference lib="esnext.disposable" preserve="true" />
 
 import {
   type Context,
@@ -106,6 +107,11 @@ export class WriteTracer<Message extends EngineMessage> {
       this.#openStages(...decodeEntry(payload));
       return new Uint8Array();
     });
+  }
+
+  /** Calls `close`, at the end of a block with `using`. */
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   /**

@@ -43,7 +43,10 @@ async function thrownBy(owner: object, name: string, args: readonly unknown[]): 
 describe('every function of a transport', () => {
   const right: Readonly<
     Record<
-      keyof Omit<WebSocketTransport, 'local' | 'address' | 'isUnprotected' | 'cluster' | 'payloadBytesMax'>,
+      keyof Omit<
+        WebSocketTransport,
+        'local' | 'address' | 'isUnprotected' | 'cluster' | 'payloadBytesMax' | symbol
+      >,
       unknown[]
     >
   > = {

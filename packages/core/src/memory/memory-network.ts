@@ -3,6 +3,7 @@
  * which each side accepts the other (`admit`). Payloads are copied, and those in flight are lost when the connection
  * breaks. Tests can partition the network.
  */
+/// <reference lib="esnext.disposable" preserve="true" />
 import { parseFunction, parseInteger, parseKnown } from '../checks/arguments.js';
 import { CallbackGuard } from '../checks/callback-guard.js';
 import type { Defer } from '../contracts/clock.js';
@@ -120,7 +121,7 @@ export class MemoryNetwork {
    *
    * @throws InvalidArgumentError when the id is malformed or its transport is still open.
    */
-  transport(id: NodeId): Transport {
+  transport(id: NodeId): Transport & AsyncDisposable {
     parseNodeId(id, 'transport id');
     if (this.#nodes.has(id))
       throw new InvalidArgumentError(`the transport of ${id} is already open: close it first`);
@@ -140,6 +141,7 @@ export class MemoryNetwork {
           .filter((peer) => node.open && this.#links.get(pair(id, peer))?.state === 'up')
           .sort(),
       close: async () => this.#close(node),
+      [Symbol.asyncDispose]: async () => this.#close(node),
     };
   }
 

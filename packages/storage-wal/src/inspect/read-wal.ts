@@ -1,4 +1,5 @@
 /** Reads the content of a storage without opening it. Does not repair or change anything. */
+/// <reference lib="esnext.disposable" preserve="true" />
 
 import {
   type FileSystem,
@@ -39,7 +40,7 @@ export interface WalContents {
    *
    * @returns A reader that the caller must close, or `undefined` when there is no snapshot.
    */
-  openSnapshot(): Promise<SnapshotReader | undefined>;
+  openSnapshot(): Promise<(SnapshotReader & AsyncDisposable) | undefined>;
 }
 
 /**

@@ -43,7 +43,7 @@ export async function openSnapshotFile(
   fileSystem: FileSystem,
   file: string,
   onClosed?: () => Promise<void>,
-): Promise<SnapshotReader> {
+): Promise<SnapshotReader & AsyncDisposable> {
   const handle = await fileSystem.open(file, 'existing');
   try {
     return await readerOf(handle, file, onClosed);
@@ -58,7 +58,7 @@ async function readerOf(
   handle: FileHandle,
   file: string,
   onClosed?: () => Promise<void>,
-): Promise<SnapshotReader> {
+): Promise<SnapshotReader & AsyncDisposable> {
   const fileBytes = await handle.size();
   const head = await handle.read(0, Math.min(fileBytes, headerReadBytes));
   const { header, end: headerEnd } = decodeSnapshotHeader(head, file);
@@ -91,6 +91,12 @@ async function readerOf(
     return readFrame(offset, length, chunkSalt(headerBytes, number), chunkMark, `chunk ${number}`);
   };
   let isClosed = false;
+  const close = async () => {
+    if (isClosed) return;
+    isClosed = true;
+    await handle.close();
+    await onClosed?.();
+  };
   return {
     meta,
     bytesTotal,
@@ -110,12 +116,8 @@ async function readerOf(
       }
       return bytes;
     },
-    async close() {
-      if (isClosed) return;
-      isClosed = true;
-      await handle.close();
-      await onClosed?.();
-    },
+    close,
+    [Symbol.asyncDispose]: close,
   };
 }
 

@@ -84,13 +84,13 @@ export class StoredSnapshots {
   }
 
   /** Opens the newest snapshot. */
-  async open(): Promise<SnapshotReader | undefined> {
+  async open(): Promise<(SnapshotReader & AsyncDisposable) | undefined> {
     if (this.#newest === undefined) return undefined;
     const file = snapshotPath(this.#newest);
     this.#readers.set(file, (this.#readers.get(file) ?? 0) + 1);
     try {
       const close = () => reader.close();
-      const reader: SnapshotReader = await openSnapshotFile(this.#fileSystem, file, () => {
+      const reader: SnapshotReader & AsyncDisposable = await openSnapshotFile(this.#fileSystem, file, () => {
         this.#open.delete(close);
         return this.#releaseReader(file);
       });

@@ -1,4 +1,5 @@
 /** Metrics of the process, under the names that Prometheus clients commonly use. */
+/// <reference lib="esnext.disposable" preserve="true" />
 import { readdirSync } from 'node:fs';
 import { heapLimit, memoryLimit } from '@synod/core/toolkit';
 import { descriptorLimit, memoryUsage } from '@synod/node/internal';
@@ -35,6 +36,11 @@ export class ProcessMeter {
   /** Stops measuring. */
   close(): void {
     clearInterval(this.#timer);
+  }
+
+  /** Calls `close`, at the end of a block with `using`. */
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   #probeEventLoop(): NodeJS.Timeout {

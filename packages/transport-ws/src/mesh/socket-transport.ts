@@ -256,6 +256,10 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     return await this.#closing;
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
   #exchangeWith(peer: NodeId, method: string) {
     // A close waits for open calls, so it must not refuse the calls that their handlers need.
     if (this.#draining && this.#currentCaller() === undefined)

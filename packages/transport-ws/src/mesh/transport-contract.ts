@@ -2,6 +2,7 @@
  * Public interface of a WebSocket transport: the general transport contract, plus calls, back-pressure and
  * graceful shutdown.
  */
+/// <reference lib="esnext.disposable" preserve="true" />
 import type { Incarnation, Lane, NodeId, Peers, Transport } from '@synod/core';
 import type { CallOptions } from '../calls/call-arguments.js';
 import type { CallHandler } from '../calls/call-handler.js';
@@ -156,4 +157,6 @@ export interface WebSocketTransport extends Transport {
    * @throws InvalidArgumentError (as a rejection) when `drainMs` is invalid. Nothing is closed then.
    */
   close(options?: CloseOptions): Promise<CloseReport>;
+  /** Calls `close`, at the end of a block with `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
 }

@@ -1,4 +1,5 @@
 /** A client: connects to one server, and connects again whenever the connection ends. */
+/// <reference lib="esnext.disposable" preserve="true" />
 
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { type Deferred, deferred } from '@synod/core/toolkit';
@@ -32,6 +33,8 @@ export interface WebSocketClient extends CallClient {
   start(): Promise<void>;
   /** Waits for open calls and streams, and closes the connection for good. */
   close(options?: DrainOptions): Promise<void>;
+  /** Calls `close`, at the end of a block with `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
@@ -128,6 +131,10 @@ class Client implements WebSocketClient {
     const drainMs = parseDrainMs(options);
     this.#closing ??= this.#shutDown(drainMs);
     await this.#closing;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
   }
 
   async #shutDown(drainMs: number): Promise<void> {

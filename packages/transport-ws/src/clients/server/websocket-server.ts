@@ -1,4 +1,5 @@
 /** A server: authenticates clients, and keeps their connections by id. */
+/// <reference lib="esnext.disposable" preserve="true" />
 import type { IncomingHttpHeaders } from 'node:http';
 import { InvalidArgumentError } from '@synod/core';
 import { deferred, describeValue, parseFunction, parseKnown, parseString } from '@synod/core/toolkit';
@@ -59,6 +60,8 @@ export interface WebSocketServer<Identity extends ClientIdentity = ClientIdentit
   disconnect(id: string): void;
   /** Stops accepting clients, waits for open calls, and closes all connections. Clients then try to reconnect. */
   close(options?: DrainOptions): Promise<void>;
+  /** Calls `close`, at the end of a block with `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
@@ -191,6 +194,10 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
     const drainMs = parseDrainMs(options);
     this.#closing ??= this.#shutDown(drainMs);
     await this.#closing;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
   }
 
   async #shutDown(drainMs: number): Promise<void> {
