@@ -21,6 +21,7 @@ export { EtcdError, type EtcdErrorCode } from './errors.js';
 export type { JobOptions, Ownership } from './jobs/job.js';
 export type * from './jobs/schedule-types.js';
 export type { Share } from './jobs/share.js';
+export type * from './keys/json-types.js';
 export type {
   Change,
   Changes,

@@ -56,7 +56,7 @@ it('errors of handlers and queries are not taken for those of the node', async (
   });
   await expect(node.read(fail)).rejects.toBe(foreign);
   await expect(node.watch(fail).next()).rejects.toBe(foreign);
-  await expect(node.read(async () => fail())).rejects.toThrow(/must be synchronous/);
+  await expect(node.read<unknown>(async () => fail())).rejects.toThrow(/must be synchronous/);
 });
 
 it('a schema runs in tests too, and can throw or never answer', async () => {

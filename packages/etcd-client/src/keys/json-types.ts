@@ -1,0 +1,45 @@
+/** The types of values that are stored as JSON without a schema. A write calls `toJSON`, and no read undoes that. */
+import type { IfAny, LevelsBelow, Scalar } from '@synod/core/toolkit';
+
+/** The types in `Value` that have a method `toJSON`, such as `Date` and those of `Temporal`. Ten levels are searched. */
+export type WithToJson<Value, Levels extends number = 10> = Value extends Scalar
+  ? never
+  : unknown extends Value
+    ? never
+    : Value extends { toJSON(...key: never): unknown }
+      ? Value
+      : Levels extends 0
+        ? never
+        : Value extends readonly unknown[]
+          ? WithToJson<Value[number], LevelsBelow[Levels]>
+          : {
+              [Name in keyof Value]-?: WithToJson<Value[Name], LevelsBelow[Levels]>;
+            }[keyof Value];
+
+/**
+ * The type of a `Value` that was stored as JSON: each part with a method `toJSON` has become the result of that method.
+ * So `StoredJson<{ due: Date }>` is `{ due: string }`.
+ *
+ * @typeParam Kept - The parts that may also have their original type. A write passes `unknown`, to accept both forms.
+ */
+export type StoredJson<Value, Kept = never> = IfAny<
+  WithToJson<Value>,
+  Value extends { toJSON(...key: never): infer Json }
+    ? Extract<Value, Kept> | StoredJsonParts<Json, Kept>
+    : StoredJsonParts<Value, Kept>,
+  Value
+>;
+
+/** Applies {@link StoredJson} to the fields or elements of a value. */
+export type StoredJsonParts<Value, Kept> = unknown extends Value
+  ? Value
+  : Value extends Scalar
+    ? Value
+    : // Unlike a mapped array, an array type may contain itself.
+      Value extends readonly (infer Element)[]
+      ? Element[] extends Value
+        ? Value extends unknown[]
+          ? StoredJson<Element, Kept>[]
+          : readonly StoredJson<Element, Kept>[]
+        : { [At in keyof Value]: StoredJson<Value[At], Kept> }
+      : { [Name in keyof Value]: StoredJson<Value[Name], Kept> };
