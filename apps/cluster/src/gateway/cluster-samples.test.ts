@@ -7,7 +7,15 @@ afterEach(() => void vi.useRealTimers());
 
 function start() {
   const engine = { role: 'leader', commitIndex: 10, peers: [{ id: 'n2', matchIndex: 10 }] };
-  const refusal = { kind: 'OVERLOADED', count: 100, ageMs: 0, firstAgeMs: 0, recurs: false, detail: '' };
+  const refusal = {
+    kind: 'OVERLOADED',
+    count: 100,
+    ageMs: 0,
+    firstAgeMs: 0,
+    seriesAgeMs: 0,
+    recurs: false,
+    detail: '',
+  };
   const traffic = { periodMs: 5_000, refused: 0, requests: 0, clients: [], loads: [], refusals: [refusal] };
   const nodes = [
     { id: 'n1', status: { engine, signals: { disk: {}, traffic } } },

@@ -46,10 +46,11 @@ export class ProgressWatch {
   /**
    * Elapsed times in milliseconds (see `tick` for the delays that do not count):
    * - `barrier`: since a read barrier last completed.
+   * - `leader`: how long a leader has been known without interruption.
    * - `probe`: since this class last requested a barrier.
    * - `save`: how long saves have been pending without any of them completing.
    */
-  readonly #sinceMs = { barrier: 0, probe: 0, save: 0 };
+  readonly #sinceMs = { barrier: 0, leader: 0, probe: 0, save: 0 };
 
   constructor(deps: Dependencies, electionMs: number) {
     this.#deps = deps;
@@ -87,6 +88,8 @@ export class ProgressWatch {
     if (this.#deps.diskSpace.refusesWritesAlone)
       return `the disk of ${id} is full, and its reserve is almost used up: free space on it`;
     if (!this.isBehind || leader === undefined) return undefined;
+    // The time without a leader says nothing against this node.
+    if (this.#sinceMs.leader < this.#stallMs) return `${id} is catching up after a time without a leader`;
     const goal =
       leader === id ? 'reached a majority and applied its log' : `caught up with the leader ${leader}`;
     return `${id} has not ${goal} for ${seconds(this.#sinceMs.barrier)}: check its disk and its connections`;
@@ -105,6 +108,7 @@ export class ProgressWatch {
     const isExcused = applied.longCommand !== undefined || applied.divergence !== undefined;
     sinceMs.save = waitsForDisk ? sinceMs.save + tickMs : 0;
     sinceMs.barrier = reads.completedBarriers === seen.barriers && !isExcused ? sinceMs.barrier + tickMs : 0;
+    sinceMs.leader = leader === undefined ? 0 : sinceMs.leader + tickMs;
     sinceMs.probe += tickMs;
     seen.saves = saves.completed;
     seen.barriers = reads.completedBarriers;

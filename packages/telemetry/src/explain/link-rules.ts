@@ -163,7 +163,7 @@ function unstable({ nodes, between, links }: Place, view: ClusterView): Symptom 
     severity: isPast ? 'warning' : 'critical',
     isPast,
     isDue,
-    ageMs: last.firstAgeMs,
+    ageMs: last.seriesAgeMs,
     cause: `The connections between ${between} ${what}${when}.`,
     details: quoteDetail('The last reason', last),
     evidence: factsOf(losses),
@@ -207,7 +207,7 @@ function losing(place: Place, view: ClusterView): Symptom {
   return {
     ...found,
     isPast: found.isPast && events.every(({ ageMs }) => isOver(ageMs)),
-    ageMs: found.ageMs ?? events[0]?.firstAgeMs,
+    ageMs: found.ageMs ?? events[0]?.seriesAgeMs,
     cause: `The network between ${between} seems to lose packets.`,
     details: ` Some messages arrive much later than others, and connections can break.${describeLoad(view)}`,
     evidence: [...found.evidence, ...factsOf(events)],

@@ -11,11 +11,11 @@ export function repeatedWarnings({ reports }: ClusterView): readonly Symptom[] {
   return reports.flatMap(({ id, signals: { warnings = [], peers } }) =>
     warnings
       .filter(({ kind, recurs }) => recurs && (!ofHandshakes.test(kind) || peers.every(works)))
-      .map(({ kind, count, ageMs, firstAgeMs, detail }) => ({
+      .map(({ kind, count, ageMs, firstAgeMs, seriesAgeMs, detail }) => ({
         code: 'WARNING_REPEATS',
         severity: 'warning',
         nodes: [id],
-        ageMs: firstAgeMs,
+        ageMs: seriesAgeMs,
         cause: `${id} has given the warning ${kind} ${count} times in ${formatDuration(firstAgeMs)}.`,
         details: quoteDetail('The last one', { detail }),
         effect: 'What the warning names keeps failing.',

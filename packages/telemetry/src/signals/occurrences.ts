@@ -8,6 +8,7 @@ interface Run<Kind = string> {
   readonly kind: Kind;
   readonly peer: string | undefined;
   readonly firstAtMs: number;
+  seriesAtMs: number;
   lastAtMs: number;
   count: number;
   /** Start times of the latest episodes. Occurrences within the same second count as one episode. */
@@ -36,9 +37,11 @@ export class Occurrences<Kind extends string = HistoryKind> {
     const key = `${kind} ${peer}`;
     let run = this.#runs.get(key);
     if (run === undefined || nowMs - run.lastAtMs > limits.memoryMs) {
-      run = { kind, peer, firstAtMs: nowMs, lastAtMs: nowMs, count: 0, episodes: [], detail: '' };
+      const times = { firstAtMs: nowMs, seriesAtMs: nowMs, lastAtMs: nowMs };
+      run = { kind, peer, ...times, count: 0, episodes: [], detail: '' };
       this.#runs.set(key, run);
     }
+    if (nowMs - run.lastAtMs >= limits.recentMs && !recurs(run, nowMs, this.#burstMs)) run.seriesAtMs = nowMs;
     run.count++;
     run.lastAtMs = nowMs;
     if (nowMs - (run.episodes.at(-1) ?? Number.NEGATIVE_INFINITY) < episodeMs) return;
@@ -63,6 +66,7 @@ export class Occurrences<Kind extends string = HistoryKind> {
       count: run.count,
       ageMs: Math.round(nowMs - run.lastAtMs),
       firstAgeMs: Math.round(nowMs - run.firstAtMs),
+      seriesAgeMs: Math.round(nowMs - run.seriesAtMs),
       recurs: recurs(run, nowMs, this.#burstMs),
       isUsualPause: isUsualPause(run, nowMs),
       detail: run.detail,

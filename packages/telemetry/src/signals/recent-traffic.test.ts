@@ -49,6 +49,16 @@ it.each([
   ]);
 });
 
+it.each([
+  ['without a pause', [0, 1_000, 2_000, 3_000], 4_000],
+  ['after an earlier one has ended', [0, 1_000, 2_000, 62_000, 63_000], 2_000],
+  ['with pauses that were to be expected', [0, 15_000, 30_000, 45_000, 60_000], 31_000],
+])('knows the age of a series %s', (_, timesMs, seriesAgeMs) => {
+  const traffic = new RecentTraffic();
+  for (const atMs of timesMs) traffic.refusal('TIMED_OUT', undefined, () => '', atMs);
+  expect(traffic.document(true, Math.max(...timesMs) + 1_000).refusals).toMatchObject([{ seriesAgeMs }]);
+});
+
 it('keeps a long error whole, and both ends of an endless one', () => {
   const detailOf = (message: string) => {
     const traffic = new RecentTraffic();
