@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { accessibilityProblems } from './accessibility.js';
 import { launchBrowser } from './browser.js';
@@ -55,6 +55,24 @@ function card(page: Page, id: string) {
 
 async function overflow(page: Page): Promise<number> {
   return page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
+}
+
+/** Sorts parts of an element's text by where they are drawn. Leaves out a part that is split between elements. */
+function leftToRight(locator: Locator, parts: readonly string[]): Promise<readonly string[]> {
+  return locator.evaluate((element, wanted) => {
+    const found: [left: number, part: string][] = [];
+    const texts = document.createTreeWalker(element, NodeFilter.SHOW_TEXT);
+    for (let text = texts.nextNode(); text !== null; text = texts.nextNode())
+      for (const part of wanted) {
+        const at = text.textContent?.indexOf(part) ?? -1;
+        if (at < 0) continue;
+        const range = new Range();
+        range.setStart(text, at);
+        range.setEnd(text, at + part.length);
+        found.push([range.getBoundingClientRect().left, part]);
+      }
+    return found.sort(([one], [other]) => one - other).map(([, part]) => part);
+  }, parts);
 }
 
 describe('the page', () => {
@@ -327,6 +345,47 @@ describe('requests to the cluster', () => {
     expect([...gateway.values.keys()].every((key) => key.startsWith('demo/'))).toBe(true);
   });
 
+  it('of steady traffic leave no key behind at a reload', async () => {
+    const page = await open();
+    await page.getByLabel('steady traffic').check();
+    await expect.poll(() => gateway.values.size).toBe(1);
+    await page.reload();
+    await expect.poll(() => gateway.values.size).toBe(0);
+  });
+
+  it('say once that an outcome is unknown', async () => {
+    const message = 'the write timed out: the command may or may not take effect';
+    gateway.keyProblem = { status: 504, error: { code: 'OUTCOME_UNKNOWN', message, effect: 'unknown' } };
+    const page = await open();
+    await page.getByRole('button', { name: 'Put' }).click();
+    await page.getByText(message).waitFor();
+    expect(await page.locator('.request-result').textContent()).toBe(`OUTCOME_UNKNOWN ${message}`);
+  });
+
+  it('show text as it was typed: in one piece, in its own direction, and apart from its neighbours', async () => {
+    const [key, hebrew] = ['מפתח', 'שלום עולם ומלואו'];
+    gateway.entries.push({
+      index: 1,
+      term: 4,
+      kind: 'command',
+      summary: `put "${key}" = "${hebrew}"`,
+      timeMs: 0,
+    });
+    const page = await open();
+    await page.getByLabel('Key', { exact: true }).fill(key);
+    for (const value of ['Flags: 🇩🇪🇫🇷🇮🇹🇪🇸!', 'our family 👨‍👩‍👧‍👦', `${hebrew}!`]) {
+      await page.getByLabel('Value').fill(value);
+      await page.getByRole('button', { name: 'Put' }).click();
+      await card(page, 'n1').getByText(value).waitFor();
+      expect(await page.locator('.outcome code > *').allTextContents()).toEqual([key, value]);
+      expect(await page.locator('.outcome [data-end]').count()).toBe(0);
+    }
+    const words = hebrew.split(' ').reverse();
+    for (const line of [page.locator('.outcome'), card(page, 'n1').locator('.copy')])
+      expect(await leftToRight(line, [key, '!', ...words])).toEqual([key, '!', ...words]);
+    expect(await leftToRight(page.locator('.log-entry'), [key, '=', ...words])).toEqual([key, '=', ...words]);
+  });
+
   it('of steady traffic continue while all nodes open their storage', async () => {
     const page = await open();
     await page.getByLabel('steady traffic').check();
@@ -489,7 +548,7 @@ describe('faults', () => {
   it('kill a worker of the demo, and show how the job, the registry and the requests react', async () => {
     const worker = (id: string, state: string, addresses: string[], requests: number) => ({
       id,
-      process: { state },
+      process: { state, ...(state === 'stopped' && { exit: { message: 'killed by SIGKILL' } }) },
       addresses,
       requests,
       parts: 6,
@@ -521,6 +580,7 @@ describe('faults', () => {
       workers: [worker('w1', 'stopped', [], 0), { ...w2, requests: 60, latencyMs: 102 }],
     };
     await page.getByRole('button', { name: 'Restart w1' }).waitFor();
+    await page.locator('.verdict.tone-warning').getByText('The worker w1 is down.').waitFor();
     expect(await row('w1').textContent()).toMatch(/down.*not registeredno answers.*ms0 %/);
     expect(await row('w2').textContent()).toMatch(
       /token 9 · 6 mailboxes.*registered as 127.0.0.1:2102 ms.*ms100 %/,
@@ -537,7 +597,10 @@ describe('faults', () => {
       workers: [worker('w1', 'running', [], 0), worker('w2', 'stopped', [], 0)],
     };
     await warning.waitFor();
+    await page.locator('.verdict.tone-bad').getByText('The worker w2 is down.').waitFor();
     expect(await accessibilityProblems(page)).toEqual([]);
+    gateway.workers = { ...common, workers: ['w1', 'w2'].map((id) => worker(id, 'stopped', [], 0)) };
+    await page.locator('.verdict.tone-bad').getByText('No worker is left.').waitFor();
   });
 
   it('can be sent again after a kill was refused', async () => {

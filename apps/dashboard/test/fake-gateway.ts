@@ -277,7 +277,15 @@ function diagnosisWith({ findings = [], ...fields }: FakeGateway['diagnosis']): 
     verdict: 'healthy',
     history: [],
     summary: 'No fault was found.',
-    findings: findings.map((finding) => ({ nodes: [], evidence: [], ...finding })),
+    findings: findings.map((finding) => ({
+      nodes: [],
+      evidence: [],
+      headline: '',
+      cause: '',
+      effect: '',
+      next: '',
+      ...finding,
+    })),
     ...fields,
   };
 }

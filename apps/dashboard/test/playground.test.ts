@@ -119,6 +119,32 @@ it('keeps the script during a visit to another part', async () => {
   expect(await picture()).toEqual(before);
 });
 
+it('stays stopped at its step during a visit to another part', async () => {
+  await open('#consensus', 'no-preference');
+  await press('Stop');
+  const step = await page.getByRole('slider').inputValue();
+  await page.getByRole('link', { name: 'Checksums' }).press('Enter');
+  await page.getByText('CRC-32C: detects').waitFor();
+  await page.getByRole('link', { name: 'Consensus' }).press('Enter');
+  expect(await page.locator('.is-play').textContent()).toBe('Play');
+  expect(await page.getByRole('slider').inputValue()).toBe(step);
+});
+
+it('leaves End to the page, unless the focus is in the viewer', async () => {
+  await open('#consensus');
+  const slider = page.getByRole('slider');
+  const step = await slider.inputValue();
+  await page.locator('.introduction').click();
+  await page.keyboard.press('End');
+  await expect.poll(() => page.evaluate(() => scrollY)).toBeGreaterThan(500);
+  expect(await slider.inputValue()).toBe(step);
+  await page.keyboard.press('ArrowRight');
+  expect(Number(await slider.inputValue())).toBeGreaterThan(Number(step));
+  await page.locator('.step-count').click();
+  await page.keyboard.press('End');
+  expect(await slider.inputValue()).toBe(await slider.getAttribute('max'));
+});
+
 it('undoes Next with Previous and the reverse, also on hidden steps', async () => {
   await open('#consensus?engine=raft');
   const slider = page.getByRole('slider');

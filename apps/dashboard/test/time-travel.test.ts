@@ -182,7 +182,7 @@ describe.each(isLong ? (['raft', 'paxos'] as const) : (['raft'] as const))('%s',
     await expectAlert('notes.txt is damaged or is not a recording');
     await chooseFiles(sampleRecording(engine, { wrongHashFromIndex: 6 }));
     await expectAlert('n1 and n2 have different state hashes at index 6');
-    await page.keyboard.press('End');
+    await page.getByRole('slider').press('End');
     await click('Previous event');
     await expectStep('logs: the disk is full');
     await click('Go to the difference');
@@ -218,7 +218,7 @@ describe.each(isLong ? (['raft', 'paxos'] as const) : (['raft'] as const))('%s',
       };
       await load('Fetch from the cluster');
       const loadSeconds = await metric('TaskDuration');
-      await page.keyboard.press('End');
+      await page.getByRole('slider').press('End');
       for (let presses = 0; presses < 50; presses++) await page.keyboard.press('ArrowLeft');
       const stepMs = (((await metric('TaskDuration')) - loadSeconds) * 1000) / 50;
       await annotate(

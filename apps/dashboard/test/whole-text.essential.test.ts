@@ -64,10 +64,11 @@ it('opens and copies a long value from the result, the card and the key browser,
   await expectOpenValue();
   expect(await onCard.evaluate((element) => element === document.activeElement)).toBe(true);
   await browse('long/');
-  expect(await keys().locator('.history-button .text-line > :last-child').allTextContents()).toEqual([
-    'kkkkkA',
-    'kkkkkB',
-  ]);
+  const drawnEnds = () =>
+    keys()
+      .locator('.history-button .text-line')
+      .evaluateAll((all) => all.map((each) => getComputedStyle(each, '::after').content.split('"')[1]));
+  await expect.poll(drawnEnds).toEqual(['kkkkkA', 'kkkkkB']);
   await button('Show all', keys()).last().tap();
   await expectOpenValue();
   await button('Close').click();
@@ -125,6 +126,38 @@ it('keeps spaces', async () => {
   await button('Close').click();
 });
 
+it('shows the copy and the history of a key whose characters a URL may encode or not', async () => {
+  await send('Put', '('.repeat(5000), 'in parentheses');
+  await page.locator('.copy').getByText('in parentheses').waitFor();
+  await button('Keys…').click();
+  await page.getByLabel('Prefix').fill('(');
+  await keys().getByText('(((').click();
+  await page.getByRole('region', { name: 'Versions' }).getByText('in parentheses').waitFor();
+  await button('Back').click();
+  await button('Close').click();
+});
+
+it('reaches all keys page by page, and all versions of a key', async () => {
+  const put = (key: string) => page.request.put(new URL(`v1/kv/${key}`, page.url()).href, { data: 'v' });
+  await Promise.all(
+    Array.from({ length: 130 }, (_, at) => put(`many/${100 + at}`).then(() => put('many/229'))),
+  );
+  await button('Keys…').click();
+  await page.getByLabel('Prefix').fill('many/');
+  await page.getByText('1 to 100 of 130').waitFor();
+  await button('Next').click();
+  await page.getByText('101 to 130 of 130').waitFor();
+  expect(await button('Next').isDisabled()).toBe(true);
+  await button('many/229', keys()).click();
+  await button('Show more').click();
+  const versions = page.getByRole('region', { name: 'Versions' }).locator('tbody tr');
+  await expect.poll(() => versions.count()).toBe(131);
+  await button('Back').click();
+  await button('Previous').click();
+  await button('many/100', keys()).waitFor();
+  await button('Close').click();
+});
+
 it('calls a key too long that does not fit into a URL, and keeps the cards as they are', async () => {
   await send('Put', 'é'.repeat(2000), 'fits');
   await page.locator('.copy').getByText('fits').waitFor();
@@ -141,4 +174,5 @@ it('counts the results that are lost with a killed worker', async () => {
   await button('Kill w1').click();
   await page.getByText(/^[1-9]\d+ lost/).waitFor();
   await page.getByText('0 waiting', { exact: true }).waitFor();
+  await page.getByText('No worker is left.').waitFor();
 });

@@ -80,7 +80,7 @@ function Panels({ state, cluster }: PanelsProperties) {
   const local = cluster.nodes.filter(({ process }) => process !== undefined);
   return (
     <main class="panels">
-      <VerdictBanner diagnosis={diagnosis} isLost={isLost} />
+      <VerdictBanner diagnosis={diagnosis} workers={cluster.workers} isLost={isLost} />
       {hasKeys && <ClientsPanel />}
       {needsLogin(cluster) && <LoginForm />}
       <Nodes state={state} cluster={cluster} control={control} />
@@ -177,7 +177,7 @@ function ClusterHeader({ state }: { readonly state: DashboardState }) {
   const engine = cluster && engineOf(cluster);
   return (
     <PageHeader page="cluster">
-      {cluster?.cluster !== undefined && <span class="cluster-name">{cluster.cluster}</span>}
+      {cluster?.cluster !== undefined && <bdi class="cluster-name">{cluster.cluster}</bdi>}
       {engine !== undefined && <span class="chip">{engineNames[engine] ?? engine}</span>}
       <p class="health">{state.problem ?? (cluster && healthOf(cluster))}</p>
       <span class={`link is-${link}`} title={linkTexts[link].hint}>

@@ -22,7 +22,7 @@ const reportEveryMs = 250;
 export function ClientsPanel() {
   const [isOn, setOn] = useState(false);
   const [isStale, setStale] = useState(false);
-  const report = useTraffic(isOn, isStale);
+  const report = useTraffic([isOn, setOn], isStale);
   const verdict = report === undefined || report.succeeded === 0 ? 'none' : report.verdict;
   const { tone, label } = verdicts[verdict];
   return (
@@ -56,20 +56,31 @@ export function ClientsPanel() {
 }
 
 /** Runs the clients. A new report begins whenever they are started or the read consistency changes. */
-function useTraffic(isOn: boolean, isStale: boolean): TrafficReport | undefined {
+function useTraffic(
+  [isOn, setOn]: readonly [boolean, (isOn: boolean) => void],
+  isStale: boolean,
+): TrafficReport | undefined {
   const [report, setReport] = useState<TrafficReport>();
   useEffect(() => {
     if (!isOn) return;
     const stopping = new AbortController();
     let newest: TrafficReport | undefined;
     const timer = setInterval(() => setReport(newest), reportEveryMs);
-    void new SteadyTraffic({
+    const traffic = new SteadyTraffic({
       consistency: isStale ? 'stale' : 'linearizable',
       request: requestKey,
       onReport: (next) => {
         newest = next;
       },
-    }).run(stopping.signal);
+    });
+    // A page that is left cannot wait for its clients. It stays stopped if the user returns, because its keys are gone.
+    const leave = () => {
+      stopping.abort();
+      void traffic.deleteKeys();
+      setOn(false);
+    };
+    addEventListener('pagehide', leave, { signal: stopping.signal });
+    void traffic.run(stopping.signal);
     return () => {
       stopping.abort();
       clearInterval(timer);
@@ -129,6 +140,8 @@ const requestsPerKey = 100;
 export class SteadyTraffic {
   readonly #options: TrafficOptions;
   readonly #report: TrafficReport = { succeeded: 0, failed: 0, longestGapMs: 0, verdict: 'linearizable' };
+  /** The keys that were written, and whose deletion is not confirmed. */
+  readonly #keys = new Set<string>();
   #round = newRound();
   #writtenAtMs = performance.now();
 
@@ -146,7 +159,17 @@ export class SteadyTraffic {
       }
     };
     await Promise.all(Array.from({ length: clients }, (_, process) => client(process)));
-    await this.#options.request({ operation: 'delete', key: this.#round.key });
+    await this.deleteKeys();
+  }
+
+  /** Sends the deletions of all remaining keys at once, including those that have failed before. */
+  async deleteKeys(): Promise<void> {
+    await Promise.all([...this.#keys].map((key) => this.#delete(key)));
+  }
+
+  async #delete(key: string): Promise<void> {
+    const result = await this.#options.request({ operation: 'delete', key });
+    if (result.type !== 'problem') this.#keys.delete(key);
   }
 
   async #send(process: number, isWrite: boolean): Promise<void> {
@@ -165,7 +188,10 @@ export class SteadyTraffic {
       returnedAt: Number.POSITIVE_INFINITY,
     };
     // Record a write before sending it, because another client can read the value before the write returns.
-    if (isWrite) history.set(id, call);
+    if (isWrite) {
+      history.set(id, call);
+      this.#keys.add(key);
+    }
     round.pending += 1;
     const result = await request(
       isWrite ? { operation: 'put', key, value } : { operation: 'get', key, consistency },
@@ -181,7 +207,7 @@ export class SteadyTraffic {
     else if (result.effect === 'none') history.delete(id);
     this.#count(isWrite, result.type !== 'problem');
     this.#check(round);
-    if (round !== this.#round && round.pending === 0) await request({ operation: 'delete', key });
+    if (round !== this.#round && round.pending === 0) await this.#delete(key);
   }
 
   #count(isWrite: boolean, hasSucceeded: boolean): void {

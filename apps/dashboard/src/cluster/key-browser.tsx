@@ -9,12 +9,15 @@ import type {
   LeasesDocument,
   RangeDocument,
 } from '@synod/telemetry/internal';
+import type { ComponentChildren } from 'preact';
 import { useId, useState } from 'preact/hooks';
+import { Button } from '../components/button.js';
 import { type Columns, ModalDialog, ScrollBox, Table } from '../components/containers.js';
 import { Refusal, TextField } from '../components/fields.js';
 import { WholeText } from '../components/whole-text.js';
 import { formatCount } from '../formatting.js';
 import type { JobsDocument } from '../gateway/documents.js';
+import { encodeKey } from '../gateway/gateway-requests.js';
 import { type Polled, read, usePolled } from '../gateway/polling.js';
 
 /** A key or a change, as a row of a table. */
@@ -35,9 +38,8 @@ const name = (row: KeyRow) => textOf(row.key, row.keyBase64);
 export function KeyBrowser() {
   const [prefix, setPrefix] = useState('');
   const [selected, select] = useState<KeyName>();
-  const keys = usePolled<RangeDocument>(`v1/kv?${new URLSearchParams({ prefix })}`);
   const changes = useChanges(prefix);
-  const leases = usePolled<LeasesDocument>('v1/leases');
+  const leases = useLongerList<LeasesDocument>('v1/leases?');
   const key = (row: KeyName) => (
     <WholeText
       title="Key"
@@ -60,14 +62,7 @@ export function KeyBrowser() {
       <div class="try">
         <TextField label="Prefix" state={[prefix, setPrefix]} />
       </div>
-      <PolledTable
-        title="Keys"
-        source={keys}
-        rows={keys.body?.keys}
-        columns={{ key, value, revision, version }}
-        note={keys.body && `${formatCount(keys.body.count)} in total`}
-        empty="No key has this prefix."
-      />
+      <KeyPages key={prefix} prefix={prefix} columns={{ key, value, revision, version }} />
       <PolledTable
         title="Live changes"
         source={changes}
@@ -78,8 +73,8 @@ export function KeyBrowser() {
       />
       <PolledTable
         title="Leases"
-        source={leases}
-        rows={leases.body?.leases}
+        {...leases}
+        rows={leases.source.body?.leases}
         columns={{
           lease: (row) => row.id,
           'granted (s)': (row) => formatCount(row.ttlSeconds),
@@ -97,14 +92,82 @@ export function KeyBrowser() {
   );
 }
 
+/** A page of the list of keys: the key that it follows, and the number of keys before it. */
+interface KeyPage {
+  readonly afterBase64: string;
+  readonly skipped: number;
+}
+
+/** A longer key may not fit into a URL. The next page then follows the start of that key, and repeats the key. */
+const afterLengthMax = 8000;
+
+/** The keys with a prefix, page by page. */
+function KeyPages({ prefix, columns }: { readonly prefix: string; readonly columns: Columns<KeyRow> }) {
+  const [chosen, setPages] = useState<readonly KeyPage[]>();
+  const pages = chosen ?? [];
+  const { afterBase64 = '', skipped = 0 } = pages.at(-1) ?? {};
+  const source = usePolled<RangeDocument>(
+    `v1/kv?prefix=${encodeKey(prefix)}&afterBase64=${encodeKey(afterBase64)}`,
+  );
+  const { keys = [], count = 0, more = false } = source.body ?? {};
+  // Once used, the buttons stay while a page is loading, so that they keep the focus.
+  const isPaged = more || chosen !== undefined;
+  const range =
+    isPaged && keys.length > 0
+      ? `${formatCount(skipped + 1)} to ${formatCount(skipped + keys.length)} of `
+      : '';
+  function showNext(): void {
+    const last = keys.at(-1)?.keyBase64 ?? '';
+    const repeated = last.length > afterLengthMax ? 1 : 0;
+    setPages([
+      ...pages,
+      { afterBase64: last.slice(0, afterLengthMax), skipped: skipped + keys.length - repeated },
+    ]);
+  }
+  return (
+    <PolledTable
+      title="Keys"
+      source={source}
+      rows={keys}
+      columns={columns}
+      note={source.body && `${range}${formatCount(skipped + count)} in total`}
+      empty={pages.length > 0 ? 'There are no further keys.' : 'No key has this prefix.'}
+      controls={
+        isPaged && (
+          <>
+            <Button isDisabled={pages.length === 0} onClick={() => setPages(pages.slice(0, -1))}>
+              Previous
+            </Button>
+            <Button isDisabled={!more} onClick={showNext}>
+              Next
+            </Button>
+          </>
+        )
+      }
+    />
+  );
+}
+
+/** Polls a list that has no pages. If it is incomplete, a button asks for ten times as many rows. */
+function useLongerList<Body extends { readonly more: boolean }>(urlBeforeLimit: string) {
+  const [limit, setLimit] = useState(rowsMax);
+  const source = usePolled<Body>(`${urlBeforeLimit}limit=${limit}`);
+  const controls = source.body?.more === true && limit === rowsMax && (
+    <button type="button" onClick={() => setLimit(10 * rowsMax)}>
+      Show more
+    </button>
+  );
+  return { source, controls };
+}
+
 function History({ url }: { readonly url: string }) {
-  const history = usePolled<HistoryDocument>(url);
-  const compacted = history.body?.compactRevision ?? 0;
+  const history = useLongerList<HistoryDocument>(`${url}&`);
+  const compacted = history.source.body?.compactRevision ?? 0;
   return (
     <PolledTable
       title="Versions"
-      source={history}
-      rows={history.body?.changes}
+      {...history}
+      rows={history.source.body?.changes}
       columns={{ revision, version, value, lease }}
       note={compacted === 0 ? 'newest first' : `compacted before revision ${formatCount(compacted)}`}
       empty="No version of this key is kept."
@@ -117,7 +180,7 @@ export function Jobs() {
   const jobs = usePolled<JobsDocument>('v1/jobs');
   const column = (name: string) => [
     name,
-    (row: { id: string; cells: Record<string, string> }) => row.cells[name],
+    (row: { id: string; cells: Record<string, string> }) => <bdi>{row.cells[name]}</bdi>,
   ];
   return (
     <div class="key-browser is-jobs">
@@ -143,6 +206,8 @@ interface TableProperties<Row> {
   readonly columns: Columns<Row>;
   /** Text to show if there are no rows. */
   readonly empty: string;
+  /** Buttons that lead to further rows. */
+  readonly controls?: ComponentChildren;
 }
 
 /** A table with the rows of a polled response. */
@@ -153,6 +218,7 @@ function PolledTable<Row extends Partial<KeyRow & { id: string }>>({
   rows = [],
   columns,
   empty,
+  controls,
 }: TableProperties<Row>) {
   const id = useId();
   const keyOf = (row: Row) => JSON.stringify([row.id, row.keyBase64, row.type && row.modRevision]);
@@ -165,12 +231,13 @@ function PolledTable<Row extends Partial<KeyRow & { id: string }>>({
       <ScrollBox labelledBy={id}>
         <Refusal problem={problem} />
         {rows.length > 0 && <Table rows={rows} columns={columns} keyOf={keyOf} />}
-        {body?.more === true ? (
+        {body?.more === true && !controls ? (
           <p class="empty">Only the first part is shown.</p>
         ) : (
           body && rows.length === 0 && <p class="empty">{empty}</p>
         )}
       </ScrollBox>
+      {controls && <div class="toolbar">{controls}</div>}
     </div>
   );
 }
@@ -184,12 +251,12 @@ type CollectedChanges = Pick<ChangesDocument, 'changes' | 'next'> & {
   readonly more?: false;
 };
 
-/** Maximum number of live changes. The other tables have the same limit, which is the server's default. */
+/** Maximum number of live changes. It is also the server's default for a page of the other tables. */
 const rowsMax = 100;
 
 /** Collects the changes under a prefix from now on. */
 function useChanges(prefix: string): Polled<CollectedChanges> {
-  const url = `v1/changes?${new URLSearchParams({ prefix })}`;
+  const url = `v1/changes?prefix=${encodeKey(prefix)}`;
   return usePolled<CollectedChanges>(url, async (before = { changes: [], next: 0, hasGaps: false }) => {
     const { body, problem } = await read<ChangesDocument>(`${url}&since=${before.next}`);
     if (problem?.code === 'COMPACTED') return { body: { ...before, next: 0, hasGaps: true } };
@@ -206,7 +273,8 @@ function textOf(text: string | undefined, base64: string | undefined): string {
 }
 
 /** Returns the URL of the history of a key. The key may contain arbitrary bytes. */
-function historyUrl({ keyBase64 }: KeyName): string {
+function historyUrl({ key, keyBase64 }: KeyName): string {
+  if (key !== undefined) return `v1/history?key=${encodeKey(key)}`;
   const percentEncoded = (byte: string) => `%${byte.charCodeAt(0).toString(16).padStart(2, '0')}`;
   return `v1/history?key=${atob(keyBase64).replace(/\W/g, percentEncoded)}`;
 }

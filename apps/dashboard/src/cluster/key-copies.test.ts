@@ -57,7 +57,12 @@ it('keeps the last known copy of a node that fails, but not for another key', as
 it('forgets all copies when a node refuses the user', async () => {
   const before = await readWith([put(2, 2), put(2, 2)]);
   const copies = await readWith([put(2, 2), { error: { code: 'UNAUTHORIZED' } }], before);
-  expect(copies).toEqual({ key: 'k', byNode: new Map(), isRefused: true });
+  expect(copies).toEqual({ key: 'k', byNode: new Map(), refusal: 'no access' });
+});
+
+it('reads every key that the form can send, and calls a longer one too long', async () => {
+  expect((await readWith([put(2, 2)], undefined, '('.repeat(14_000))).byNode.size).toBe(1);
+  expect((await readWith([put(2, 2)], undefined, "'".repeat(5000))).refusal).toBe('too long');
 });
 
 it('names the node in a stale read, and asks no node that is paused, down or starting', async () => {
@@ -75,7 +80,6 @@ it('reads a large value less often, except just after a copy has become out of d
   const large = { text: '', isDescription: false, bytes: 1e6, isLastKnown: false };
   const copiesAt = (...revisions: number[]) => ({
     key: 'k',
-    isRefused: false,
     byNode: new Map(
       revisions.map((revision, at) => [`n${at}`, { ...large, revision, modRevision: revision }]),
     ),

@@ -4,11 +4,13 @@
  * The reads must not change what the page measures. They name their node, so they bypass the gateway's balancer. They
  * use `v1/history`, because `synod explain` treats slow and failed requests for `v1/kv` as problems of clients.
  */
+
 import type { HistoryDocument } from '@synod/telemetry/internal';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { formatAmount } from '../formatting.js';
 import { mayRead } from '../gateway/cluster-view.js';
 import type { ClusterDocument } from '../gateway/documents.js';
+import { encodeKey } from '../gateway/gateway-requests.js';
 import { read, repeat } from '../gateway/polling.js';
 
 /** What one node has stored under the key. */
@@ -29,8 +31,8 @@ export interface KeyCopy {
 export interface KeyCopies {
   readonly key: string;
   readonly byNode: ReadonlyMap<string, KeyCopy>;
-  /** Whether the user cannot read the key. There are no copies then. */
-  readonly isRefused: boolean;
+  /** Why the key cannot be read, in a few words. There are no copies then. */
+  readonly refusal?: string | undefined;
 }
 
 const pollMs = 500;
@@ -39,7 +41,11 @@ const timeoutMs = 2000;
 /** Large values are read less often, so that the reads put little load on the nodes. */
 const bytesPerSecondMax = 200_000;
 /** Errors that every further read would get too. `synod explain` would report the repeated refusals. */
-const refusalCodes = /^(UNAUTHORIZED|INVALID_ARGUMENT)$|TOO_LARGE$/;
+const refusals = [
+  [/^UNAUTHORIZED$/, 'no access'],
+  [/^INVALID_ARGUMENT$/, 'invalid key'],
+  [/TOO_LARGE$/, 'too long'],
+] as const;
 
 /**
  * Polls the copies of a key, until a node refuses the read. Returns `undefined` without a key.
@@ -64,14 +70,16 @@ export function useKeyCopies(
       const next = await readCopies(shown.current.cluster, key, before);
       if (stopping.signal.aborted) return;
       setCopies(next);
-      if (next.isRefused) stopping.abort();
+      if (next.refusal !== undefined) stopping.abort();
       else await new Promise((resolve) => setTimeout(resolve, pauseMsAfter(next, before)));
     });
     return () => stopping.abort();
   }, [key, attempt, isAllowed]);
 
   if (key === undefined) return undefined;
-  return isAllowed && copies?.key === key ? copies : { key, byNode: new Map(), isRefused: !isAllowed };
+  return isAllowed && copies?.key === key
+    ? copies
+    : { key, byNode: new Map(), refusal: isAllowed ? undefined : 'no access' };
 }
 
 /** Reads the key once from each running node. A node that does not answer keeps the copy that it has in `before`. */
@@ -83,18 +91,19 @@ export async function readCopies(
   const reads = cluster.nodes.map(async ({ id, reachable, status }) => {
     const isPaused = cluster.gateway.faults?.some((fault) => fault.id === `pause-${id}`);
     const isRunning = reachable && status?.state === 'running' && !isPaused;
-    const query = new URLSearchParams({ key, limit: '1', consistency: 'stale', node: id });
+    const query = `key=${encodeKey(key)}&limit=1&consistency=stale&node=${id}`;
     const answer = isRunning ? await read<HistoryDocument>(`v1/history?${query}`, timeoutMs) : {};
     return { id, ...answer };
   });
   const byNode = new Map<string, KeyCopy>();
   for (const { id, body, problem } of await Promise.all(reads)) {
-    if (refusalCodes.test(problem?.code ?? '')) return { key, byNode: new Map(), isRefused: true };
+    const [, refusal] = refusals.find(([codes]) => codes.test(problem?.code ?? '')) ?? [];
+    if (refusal !== undefined) return { key, byNode: new Map(), refusal };
     const known = before?.key === key ? before.byNode.get(id) : undefined;
     if (body !== undefined) byNode.set(id, copyOf(body));
     else if (known !== undefined) byNode.set(id, { ...known, isLastKnown: true });
   }
-  return { key, byNode, isRefused: false };
+  return { key, byNode };
 }
 
 function copyOf({ changes: [latest], revision }: HistoryDocument): KeyCopy {

@@ -71,6 +71,7 @@ function columnsOf(engine: EngineKind | undefined, url: string): Columns<LogEntr
         <WholeText
           title="Entry"
           text={entry.summary}
+          hasQuotes
           load={entry.summary.includes('…') ? () => readWhole(url, entry) : undefined}
         />
       </span>

@@ -256,7 +256,9 @@ function useChange(): ChangeControl {
     }
     if (sent.type === 'problem') {
       const effect =
-        sent.effect === 'unknown' ? ' The change may have taken effect, or may still do so.' : '';
+        sent.effect === 'unknown' && sent.code !== 'OUTCOME_UNKNOWN'
+          ? ' The change may have taken effect, or may still do so.'
+          : '';
       return setProgress({ state: 'failed', text: `${sent.code}: ${sent.message}${effect}` });
     }
     setProgress({ state: 'ended', text: describeResult(request), view: sent.body });

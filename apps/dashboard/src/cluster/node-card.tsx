@@ -113,12 +113,11 @@ export function NodeCard({
 function Copy({ id, copies }: { readonly id: string; readonly copies: KeyCopies }) {
   const copy = copies.byNode.get(id);
   const isOld = copy !== undefined && isOutOfDate(copy, copies);
-  const placeholder = copies.isRefused ? 'no access' : 'unknown';
   return (
     <p class={`copy ${isOld ? 'is-out-of-date' : ''}`}>
       <WholeText class="copy-key" title="Key" text={copies.key} />:{' '}
       {copy === undefined || copy.isDescription ? (
-        <em class="copy-value">{copy?.text ?? placeholder}</em>
+        <em class="copy-value">{copy?.text ?? copies.refusal ?? 'unknown'}</em>
       ) : (
         <WholeText class="copy-value" title={`Value on ${id}`} text={copy.text} />
       )}{' '}

@@ -3,6 +3,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { Button } from '../components/button.js';
 import { Checkbox, TextField } from '../components/fields.js';
+import { Sentence } from '../components/sentence.js';
 import { WholeText } from '../components/whole-text.js';
 import { formatCount, formatLatency } from '../formatting.js';
 import type { ExplainDocument } from '../gateway/documents.js';
@@ -138,13 +139,16 @@ function Outcome({ result }: { readonly result: KeyValueAnswer }) {
 function Problem({ problem }: { readonly problem: RequestProblem }) {
   return (
     <>
-      <p class="facts">
-        {problem.effect === 'none'
-          ? 'The request had no effect.'
-          : 'The request may have taken effect, or may still do so.'}
-      </p>
+      {/* The message of this code says it already. */}
+      {problem.code !== 'OUTCOME_UNKNOWN' && (
+        <p class="facts">
+          {problem.effect === 'none'
+            ? 'The request had no effect.'
+            : 'The request may have taken effect, or may still do so.'}
+        </p>
+      )}
       <p class="outcome is-problem">
-        <code>{problem.code}</code> {problem.message}
+        <code>{problem.code}</code> <Sentence text={problem.message} />
       </p>
     </>
   );

@@ -3,6 +3,7 @@
  * leader, cron job and load balancing strategy. For each worker, it shows the number of work items that the worker
  * owns, its share of the requests, and the results that it has sent back.
  */
+
 import { Button } from '../components/button.js';
 import { Panel } from '../components/containers.js';
 import { Refusal, Select } from '../components/fields.js';
@@ -17,6 +18,7 @@ import type {
   WorkersDocument,
 } from '../gateway/documents.js';
 import { type FaultControl, ProcessButton } from './fault-bar.js';
+import { isDrained } from './worker-findings.js';
 
 interface WorkersProperties {
   readonly document: WorkersDocument;
@@ -73,8 +75,6 @@ export function WorkersPanel({ document: polled, control, isOutdated }: Registry
 }
 
 function Strategies({ document: { balancing, workers }, control }: WorkersProperties) {
-  const running = workers.filter(({ process }) => process.state !== 'stopped');
-  const isDrained = running.length > 0 && running.every(({ id }) => balancing.weights[id] === 0);
   const [, , effect] = strategies.find(([strategy]) => strategy === balancing.strategy) ?? [];
   return (
     <section class="strategies" aria-labelledby="strategies-title">
@@ -92,7 +92,7 @@ function Strategies({ document: { balancing, workers }, control }: WorkersProper
           </Button>
         ))}
       </div>
-      {isDrained ? (
+      {isDrained({ balancing, workers }) ? (
         <p role="alert">
           Every request fails: all running workers have the weight 0. Raise one, or restart a worker.
         </p>

@@ -1,5 +1,7 @@
 /** Parts of forms: inputs with their labels, and the error of a request. */
+
 import type { RequestProblem } from '../gateway/gateway-requests.js';
+import { Sentence } from './sentence.js';
 
 interface FieldProperties<Value> {
   readonly label: string;
@@ -25,6 +27,7 @@ export function TextField({ label, state: [value, setValue], validity = '', ...i
         ref={(element) => element?.setCustomValidity(validity)}
         value={value}
         onInput={(event) => setValue(event.currentTarget.value)}
+        dir="auto"
         autocomplete="off"
         spellcheck={false}
         {...input}
@@ -104,7 +107,7 @@ export function Slider({
 export function Refusal({ problem }: { readonly problem: RequestProblem | string | undefined }) {
   return problem === undefined ? null : (
     <p class="refusal" role="alert">
-      {typeof problem === 'string' ? problem : `${problem.code}: ${problem.message}`}
+      <Sentence text={typeof problem === 'string' ? problem : `${problem.code}: ${problem.message}`} />
     </p>
   );
 }

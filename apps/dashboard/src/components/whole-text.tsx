@@ -1,9 +1,12 @@
 /** Shows a key, a value or a reason in limited space. If it does not fit, a button opens all of it for reading and copying. */
+
+import { shorten } from '@synod/core/toolkit';
 import { type ComponentChildren, render } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { formatAmount } from '../formatting.js';
 import { ModalDialog } from './containers.js';
 import { CopyButton } from './copy-button.js';
+import { Sentence } from './sentence.js';
 
 interface WholeTextProperties {
   readonly text: string;
@@ -11,9 +14,11 @@ interface WholeTextProperties {
   readonly title: string;
   /**
    * Whether the text is a sentence, which wraps to as many lines as the CSS variable `--lines` allows. Other text keeps
-   * its spaces, has one line, and is shortened in the middle, because long keys often differ only at their end.
+   * its spaces, and has one line. If that is clipped, its end is shown too, because long keys often differ only there.
    */
   readonly isProse?: boolean;
+  /** Whether Synod has composed the line, and quotes users' text in it. Default: true for prose. */
+  readonly hasQuotes?: boolean;
   readonly class?: string;
   /** Set if `text` is already shortened. Fetches all of it, and never rejects. */
   readonly load?: (() => Promise<string>) | undefined;
@@ -27,8 +32,8 @@ const endLength = 6;
 
 /** The text, and the button if any of the text is hidden or replaced. */
 export function WholeText(properties: WholeTextProperties) {
-  const { text, title, isProse = false, class: name = '', load, wrap } = properties;
-  const [start, end] = isProse ? [text, ''] : lineOf(text);
+  const { text, title, isProse = false, hasQuotes = isProse, class: name = '', load, wrap } = properties;
+  const line = isProse ? text : lineOf(text);
   const [clipping, isClipped] = useClipping(text);
   const isLoading = useRef(false);
   async function open(opener: Element): Promise<void> {
@@ -36,20 +41,23 @@ export function WholeText(properties: WholeTextProperties) {
     // The button may leave the page while its text is loading.
     const parent = opener.closest('.embedded') ?? document.body;
     isLoading.current = true;
-    openText(parent, title, load === undefined ? text : await load());
+    openText(parent, { title, hasQuotes, text: load === undefined ? text : await load() });
     isLoading.current = false;
   }
   const Tag = isProse ? 'span' : 'code';
   const shown = (
-    <Tag class={isProse ? 'text-prose' : 'text-line'}>
-      <span ref={clipping}>{start}</span>
-      {end && <span>{end}</span>}
+    <Tag
+      class={isProse ? 'text-prose' : 'text-line'}
+      dir={hasQuotes ? 'ltr' : 'auto'}
+      data-end={isClipped && !isProse ? endOf(line) : undefined}
+    >
+      <span ref={clipping}>{hasQuotes ? <Sentence text={line} /> : line}</span>
     </Tag>
   );
   return (
     <span class={`whole-text ${name}`}>
       {wrap?.(shown) ?? shown}
-      {(isClipped || load !== undefined || start + end !== text) && (
+      {(isClipped || load !== undefined || line !== text) && (
         <button
           type="button"
           class="text-opener"
@@ -67,15 +75,14 @@ export function WholeText(properties: WholeTextProperties) {
   );
 }
 
-/** Returns the start of a text, which may be clipped, and its end, which is not. Control characters become symbols. */
-function lineOf(text: string): readonly [string, string] {
-  const kept =
-    text.length > lineLengthMax + 2 * endLength
-      ? `${text.slice(0, lineLengthMax)}…${text.slice(-2 * endLength)}`
-      : text;
-  const characters = [...kept.replace(/\p{Cc}/gu, symbolOf)];
-  const at = characters.length > 2 * endLength ? -endLength : characters.length;
-  return [characters.slice(0, at).join(''), characters.slice(at).join('')];
+/** Returns a text as one line, in which control characters are symbols. */
+function lineOf(text: string): string {
+  return shorten(text, lineLengthMax, 2 * endLength).replace(/\p{Cc}/gu, symbolOf);
+}
+
+/** Returns the last graphemes of a line, without an ellipsis, which the browser draws. A short line has no separate end. */
+function endOf(line: string): string | undefined {
+  return line.length > 2 * endLength ? shorten(line, endLength + 1, endLength).slice(1) : undefined;
 }
 
 /** Unicode has a picture for each of the first 32 control characters, from U+2400. */
@@ -99,19 +106,19 @@ function useClipping(text: string) {
   return [reference, isClipped] as const;
 }
 
-/** Measures without the button. Otherwise a text that was once clipped would stay so, for lack of the button's room. */
+/** Measures without the button and the end. Otherwise a text that was once clipped would stay so, for lack of their room. */
 function overflows(element: HTMLElement): boolean {
-  const opener = element.closest('.whole-text')?.querySelector<HTMLElement>('.text-opener');
+  const whole = element.closest('.whole-text');
   // Only a near miss is measured again, because each change of style costs a layout.
-  if (opener && element.scrollWidth - element.clientWidth < 2 * opener.offsetWidth)
-    opener.style.position = 'absolute';
+  if (whole?.querySelector('.text-opener') && element.scrollWidth < 2 * whole.clientWidth)
+    whole.classList.add('is-measured');
   const result = element.scrollWidth > element.clientWidth || element.scrollHeight > element.clientHeight + 1;
-  opener?.style.removeProperty('position');
+  whole?.classList.remove('is-measured');
   return result;
 }
 
 /** The dialog is not a child of the button, so that it keeps its text while the row of the button changes or leaves. */
-function openText(parent: Element, title: string, text: string): void {
+function openText(parent: Element, { title, text, hasQuotes }: WholeTextProperties): void {
   const host = parent.appendChild(document.createElement('div'));
   function close(): void {
     render(null, host);
@@ -124,8 +131,8 @@ function openText(parent: Element, title: string, text: string): void {
   render(
     <ModalDialog title={title} closeLabel="Close" onClose={close}>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: not every browser lets the keyboard scroll a box without it. */}
-      <pre class="text-whole" tabIndex={0}>
-        {text}
+      <pre class="text-whole" tabIndex={0} dir={hasQuotes ? 'ltr' : 'auto'}>
+        {hasQuotes ? <Sentence text={text} /> : text}
       </pre>
       <div class="toolbar">
         <CopyButton label="Copy" text={text} onRefused={select} />

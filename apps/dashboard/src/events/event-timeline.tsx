@@ -2,6 +2,7 @@
 
 import { useMemo, useState } from 'preact/hooks';
 import { Panel, ScrollBox } from '../components/containers.js';
+import { Sentence } from '../components/sentence.js';
 import { formatCount, formatTimeOfDay } from '../formatting.js';
 import { type Topic, topics } from './describe-event.js';
 import type { TimelineItem } from './timeline.js';
@@ -62,7 +63,8 @@ function EventLine({ item }: { readonly item: TimelineItem }) {
           <small>.{String(Math.floor(timeMs % 1000)).padStart(3, '0')}</small>
         </time>
         <p>
-          <b>{joinNames(nodes)}</b> {nodes.length > 1 ? sentence.pluralText : sentence.text}
+          <b>{joinNames(nodes)}</b>{' '}
+          <Sentence text={(nodes.length > 1 && sentence.pluralText) || sentence.text} />
           {count > 1 && ' '}
           {count > 1 && (
             <span class="repeats">

@@ -59,12 +59,14 @@ export async function requestKey(request: KeyValueRequest): Promise<KeyValueResu
   const { operation, key, consistency } = request;
   const problem = problemOfKey(key);
   if (problem !== undefined) return problem;
-  const path = encodeURIComponent(key);
+  const path = encodeKey(key);
   const query = operation === 'get' && consistency === 'stale' ? '?consistency=stale' : '';
   const written = operation === 'put' ? (request.value ?? '') : undefined;
   const sent = await send<Partial<KeyDocument>>(`v1/kv/${path}${query}`, {
     method: methods[operation],
     body: written ?? null,
+    // A deletion may be the last request of a page that is being closed.
+    keepalive: operation === 'delete',
   });
   if (sent.type === 'problem')
     return sent.code === 'KEY_NOT_FOUND' ? { ...sent, type: 'missing', operation, key } : sent;
@@ -129,6 +131,14 @@ export async function errorOf(response: Response): Promise<Pick<RequestProblem, 
   };
 }
 
+/**
+ * Encodes a key or a prefix for the path or the query of a URL. All requests use it, so that a key which fits into one
+ * fits into all. It encodes apostrophes, because the browser would do that in a query.
+ */
+export function encodeKey(key: string): string {
+  return encodeURIComponent(key.toWellFormed()).replaceAll("'", '%27');
+}
+
 /** Returns why the page cannot send a key in a URL; `undefined` if it can. */
 export function problemOfKey(key: string): RequestProblem | undefined {
   if (key === '') return refusal('INVALID_ARGUMENT', 'The key is empty: enter at least one character.');
@@ -138,7 +148,7 @@ export function problemOfKey(key: string): RequestProblem | undefined {
       'INVALID_ARGUMENT',
       'A browser cannot send this key in a URL: use another key, or synod put.',
     );
-  return problemOfLength(encodeURIComponent(key).length, encodedKeyLengthMax);
+  return problemOfLength(encodeKey(key).length, encodedKeyLengthMax);
 }
 
 function problemOfLength(length: number, lengthMax: number): RequestProblem | undefined {

@@ -118,15 +118,21 @@ function useNeighbours(trace: Trace, shown: readonly Step[], step: Step): Return
   );
 }
 
+/**
+ * Handles the keys while the focus is in the viewer. The arrow keys also work on a button and without a focus, where
+ * they have no other use. Outside the viewer, Home and End scroll the page.
+ */
 function useKeys(moves: readonly Move[], go: View['go']): void {
   useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       const [source] = event.composedPath();
-      const isTyping =
-        source instanceof Element &&
-        source.matches('select, input:not([type=range], [type=checkbox], [type=file])');
+      if (!(source instanceof Element)) return;
+      const isTyping = source.matches('select, input:not([type=range], [type=checkbox])');
+      const isForViewer =
+        source.closest('.viewer') || (event.key.startsWith('Arrow') && source.matches('body, button'));
       const move = moves.find(({ keys }) => keys === `${event.shiftKey ? 'Shift+' : ''}${event.key}`);
-      if (move === undefined || isTyping || event.altKey || event.ctrlKey || event.metaKey) return;
+      if (move === undefined || !isForViewer || isTyping || event.altKey || event.ctrlKey || event.metaKey)
+        return;
       event.preventDefault();
       go(move.target);
     };

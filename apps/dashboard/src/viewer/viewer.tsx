@@ -34,7 +34,8 @@ export function Viewer(properties: RenderableProps<View & { readonly playing: Pl
     return showsHeartbeats ? steps : steps.filter((step) => !isHeartbeatStep(step));
   }, [trace, chosenNode, showsHeartbeats]);
   return (
-    <div class="viewer">
+    // A click anywhere in the viewer gives it the focus, and with that the keys.
+    <div class="viewer" tabIndex={-1}>
       <StepControls {...view} shown={shown} playing={playing} advance={advance} />
       <StepPanel {...view} isPlaying={isPlaying} />
       <ClusterMap {...view} />
