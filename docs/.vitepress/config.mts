@@ -6,7 +6,7 @@ import { writePackagePages } from '../package-pages.js';
 import { showWorkingInstall } from './install-commands.js';
 import { translateLinks, translateTagline, wrapPremiseLinks } from './links.js';
 import { notices } from './notices.js';
-import { copyReference, referenceInSearch } from './reference.js';
+import { copyReference, noExcerptsOfReference, referenceInSearch } from './reference.js';
 import { search } from './search.js';
 import { page, sidebar } from './sidebar.js';
 
@@ -50,7 +50,7 @@ export default defineConfig({
     },
   },
   vite: {
-    plugins: [referenceInSearch(), notices()],
+    plugins: [referenceInSearch(), noExcerptsOfReference(), notices()],
     // The playground is compiled from the sources of the packages.
     resolve: { conditions: ['@synod/source'] },
     // The search index is a single file, which a browser loads with the first search.

@@ -56,6 +56,23 @@ export function referenceInSearch() {
   };
 }
 
+/**
+ * Returns a plugin for Vite that keeps the search's detailed list from loading excerpts of the reference. VitePress
+ * takes an excerpt from the module of a page, and reports an error for a page that has none. It has no option for this.
+ */
+export function noExcerptsOfReference() {
+  const start = 'async function fetchExcerpt(id: string) {';
+  return {
+    name: 'no-excerpts-of-reference',
+    enforce: 'pre',
+    transform(code, id) {
+      if (!id.endsWith('/VPLocalSearchBox.vue')) return undefined;
+      if (!code.includes(start)) this.error(`VitePress's search no longer has "${start}": adapt this plugin`);
+      return code.replace(start, `${start} if (id.includes('/api/')) return { id, mod: {} };`);
+    },
+  };
+}
+
 /** Returns what reference/search-entries.mjs has written. */
 export function readSearchEntries() {
   return JSON.parse(readFileSync(entriesFile, 'utf8'));

@@ -2,8 +2,12 @@
 
 /** For each package: its guides, each with a pattern for the names of its exports. The first match counts. */
 const guides = {
-  raft: { 'raft-features': /./ },
-  paxos: { 'single-decree-paxos': /SingleDecree/, 'raft-and-paxos': /./ },
+  raft: { 'run-an-engine': /^createRaftEngine$/, 'raft-features': /./ },
+  paxos: {
+    'single-decree-paxos': /SingleDecree/,
+    'run-an-engine': /^createMultiPaxosEngine$/,
+    'raft-and-paxos': /./,
+  },
   integrity: { checksums: /checksum|crc|frame/i, 'ack-retry': /./ },
   balancer: {
     balancing: /RoundRobin|LeastRequest|PeakEwma|RingHash|Maglev|PhiAccrual/,

@@ -4,6 +4,7 @@ const hitsMax = 16;
 const [input, list, status] = ['input', 'results', 'status'].map((name) =>
   document.getElementById(`tsd-search-${name}`),
 );
+const dialog = input.closest('dialog');
 /** Resolves when the list shows the hits of the latest input. */
 let pending = Promise.resolve();
 
@@ -13,13 +14,22 @@ input.addEventListener('input', () => {
   input.removeAttribute('aria-activedescendant');
   pending = showHits();
 });
-input.addEventListener('keydown', ({ key }) => {
+input.addEventListener('keydown', (event) => {
+  if (event.key !== 'Enter') return;
+  // The closing dialog returns the focus to the search button, which this key would then press.
+  event.preventDefault();
   // TypeDoc opens a selected hit. But none is selected while the index loads, or after a click into the field.
-  if (key !== 'Enter' || input.getAttribute('aria-activedescendant')) return;
+  if (input.getAttribute('aria-activedescendant')) return;
   void pending.then(() => list.querySelector('a')?.click());
 });
 // A hit on the same page only changes the fragment, so the dialog would stay open.
-list.addEventListener('click', () => input.closest('dialog').close());
+list.addEventListener('click', () => dialog.close());
+// TypeDoc covers and locks the page, and undoes that only if it has closed the dialog itself.
+dialog.addEventListener('close', () => {
+  dialog.classList.remove('closing');
+  document.getElementById('tsd-overlay')?.remove();
+  for (const property of ['overflow', 'padding-right']) document.body.style.removeProperty(property);
+});
 
 /** .vitepress/reference.js writes this module when it builds the site. */
 function loadSearch() {

@@ -66,8 +66,11 @@ function linkToGuide(page) {
   const [name] = page.url.split('/');
   const guide = guideOf(name, page.model.name);
   const manual = `<a href="/packages/${name}">the package's manual</a>`;
-  const links = guide === undefined ? manual : `<a href="${guide}">the guide</a> and ${manual}`;
-  page.contents = page.contents.replace('</h1></div>', `</h1></div><p>For examples, see ${links}.</p>`);
+  const more = guide === undefined ? '' : ` For more, see <a href="${guide}">the guide</a>.`;
+  page.contents = page.contents.replace(
+    '</h1></div>',
+    `</h1></div><p>For examples, see ${manual}.${more}</p>`,
+  );
 }
 
 /** A link that begins with a slash names a page of the site, which may be served under any path. */

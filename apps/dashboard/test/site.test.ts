@@ -60,6 +60,12 @@ function look() {
     });
 }
 
+/** Starts the site's own server, and returns its address. */
+async function serveSite(): Promise<string | undefined> {
+  const server = new Subprocess([process.execPath, path.join(site, '../../serve-site.js')]);
+  return (await server.printed(/at (http:\S+)\//))[1];
+}
+
 async function openGuide(): Promise<void> {
   await page.goto(guide);
   // Until Vue has started, the buttons do nothing.
@@ -122,6 +128,59 @@ async function searchInReference(query: string): Promise<void> {
   await page.getByRole('combobox').fill(query);
 }
 
+/** Runs in the browser: counts the open search, its overlay, and the styles with which it locks the page. */
+function countObstacles(): number {
+  return document.querySelectorAll('dialog[open], #tsd-overlay').length + document.body.style.length;
+}
+
+const expectUsablePage = () => expect.poll(() => page.evaluate(countObstacles), patiently).toBe(0);
+
+it('leaves a usable page after a hit is opened in another tab', async () => {
+  await searchInReference('crc32c');
+  await page
+    .getByRole('option')
+    .first()
+    .click({ modifiers: ['Control'] });
+  await expectUsablePage();
+});
+
+it('opens a hit on the same page with Enter, and does not open the search again', async () => {
+  await page.goto(`${reference}etcd-client/interfaces/Client.html`);
+  await page.getByRole('button', { name: 'Search' }).click();
+  await page.getByRole('combobox').fill('withLock');
+  await page.getByRole('option').first().waitFor();
+  await page.keyboard.press('Enter');
+  await page.waitForURL(/#withlock/i);
+  await expectUsablePage();
+});
+
+it('restores a usable page from the back/forward cache after a search', async (test) => {
+  const caching = await launchBrowser(test, true);
+  onTestFinished(() => caching.close().then(cleanUp));
+  const tab = await caching.newPage();
+  await tab.goto(`${await serveSite()}/api/raft/functions/createRaftEngine.html`);
+  await tab.getByRole('button', { name: 'Search' }).click();
+  await tab.getByRole('combobox').fill('crc32c');
+  await tab.evaluate(() => addEventListener('pageshow', () => Object.assign(window, { isRestored: true })));
+  await tab.getByRole('option').first().click();
+  await tab.waitForURL(/crc32c/);
+  const session = await tab.context().newCDPSession(tab);
+  await tab.evaluate(() => history.back());
+  const evaluate = async (expression: string) =>
+    (await session.send('Runtime.evaluate', { expression })).result.value;
+  await expect.poll(() => evaluate(`window.isRestored && (${countObstacles})()`), patiently).toBe(0);
+});
+
+it("shows hits of the reference in the guides' detailed list without errors", async () => {
+  await openGuide();
+  page.on('console', (line) => line.type() === 'error' && problems.push(line.text()));
+  await page.getByRole('button', { name: 'Search' }).click();
+  await page.getByRole('searchbox').fill('balancedFetch');
+  await page.locator('.result[href*="/api/"]').first().waitFor();
+  await page.getByTitle('Display detailed list').click();
+  await page.locator('.excerpt').first().waitFor();
+});
+
 it('finds a union by the name of a variant', async () => {
   await searchInReference('changeMembership');
   await page.getByRole('option', { name: /core › EngineInput$/ }).waitFor();
@@ -157,7 +216,7 @@ it.for([
   ['', 'deployment#production-checklist'],
   ['guide/guarantees', 'deployment#production-checklist'],
   ['guide/', 'getting-started'],
-  ['api/raft/functions/createRaftEngine', 'guide/raft-features'],
+  ['api/raft/functions/createRaftEngine', 'guide/run-an-engine'],
   ['api/balancer/fetch/functions/balancedFetch', 'guide/balancer-manual'],
 ])('links from /%s to %s', async ([from, to]) => {
   await page.goto(`${origin}/${from}`);
@@ -166,8 +225,7 @@ it.for([
 
 it('is served with its styles at the addresses of directories, with and without the final slash', async () => {
   onTestFinished(cleanUp);
-  const server = new Subprocess([process.execPath, path.join(site, '../../serve-site.js')]);
-  const [, address] = await server.printed(/at (http:\S+)\//);
+  const address = await serveSite();
   for (const directory of ['/api', '/api/raft', '/guide', '/guide/']) {
     const { status, url } = await fetch(`${address}${directory}`);
     expect([status, url]).toEqual([200, `${address}${directory.replace(/\/?$/, '/')}`]);
