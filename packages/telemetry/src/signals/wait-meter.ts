@@ -95,7 +95,7 @@ export class WaitMeter {
   }
 
   #limitMs(): number {
-    const [limitMs] = thresholds[this.#part];
+    const limitMs = slowMeanMs(this.#part);
     if (this.#part !== 'network' || this.#bestMs === undefined) return limitMs;
     return Math.min(limitMs, Math.max(slowdown.ms, slowdown.factor * this.#bestMs));
   }
@@ -113,6 +113,11 @@ export class WaitMeter {
   #forget(nowMs: number): void {
     while (nowMs - (this.#seconds[0]?.atMs ?? nowMs) > keptMs) this.#seconds.shift();
   }
+}
+
+/** Returns the mean wait above which a part counts as slow, in milliseconds. */
+export function slowMeanMs(part: Part): number {
+  return thresholds[part][0];
 }
 
 function meanOf({ totalMs, count }: Second): number {
