@@ -57,24 +57,47 @@ it("reports a waiter that behaves like the mutex of etcd's Go client", async () 
   await reported(/"orders" has been held by lease 1/);
 });
 
+it('reports such a waiter behind a lock of Synod, and names the process of the holder', async () => {
+  const { store, call, reported } = await start();
+  await using _held = await store.client.lock('other');
+  const [own] = await Array.fromAsync(store.client.keys('other/', 'bytes').list());
+  // A copy of its key has no watch of its own, like that of a holder that has died.
+  for (const [ID, value] of [own?.value ?? [], []].entries()) {
+    await call('lease/grant', { ID: ID + 1, TTL: 60 });
+    await call('kv/put', {
+      key: btoa(`orders/${ID + 1}`),
+      value: Buffer.from(value).toString('base64'),
+      lease: ID + 1,
+    });
+  }
+  await call.stream('watch', { create_request: { key: btoa('orders/1') } });
+  await reported(new RegExp(`"orders" has been held by \\S+:${process.pid} `));
+});
+
+it('reports waiters that give up after half a second', async () => {
+  const { store, history } = await start();
+  await using _held = await store.client.lock('orders');
+  const giveUp = () => store.client.lock('orders', { timeoutMs: 500 }).then(() => 'acquired', history);
+  await expect.poll(giveUp, patience).toMatch(/"orders" has been held by .* others leave its queue/);
+});
+
 it('reports a lock that expires, and the late renewal', async () => {
   const { call, reported } = await start();
   do await call('lease/grant', { ID: 7, TTL: 2 });
   while ((await call('lock/lock', { name: btoa('orders'), lease: 7 })).key === undefined);
-  await reported(/LEASE_LOST.*lease 7/);
+  await reported(/LEASE_LOST.*lease 7.*"orders"/);
   await call('lease/keepalive', { ID: 7 });
   await reported(/lease 7 was renewed too late/);
 });
 
 it('counts work that has failed, but no other warning of the client', async () => {
   const { store, history, reported } = await start({ client: { onWarning: () => {} } });
-  const startJob = () =>
-    store.client.schedule('mail', '0 0 1 1 *', () => Promise.reject(new Error('no server')));
+  const startJob = () => store.client.schedule('mail', '0 0 1 1 *', () => {});
   await startJob();
   // Warns that it replaces the first.
-  const job = await startJob();
+  await startJob();
   expect(await history()).not.toContain('JOB_FAILED');
-  await job.trigger();
+  void store.client.lead('mailer', () => Promise.reject(new Error('no server')));
   await reported(/JOB_FAILED.*no server/);
 });
 

@@ -35,7 +35,7 @@ it('reports refused clients, an alarm and a watcher that does not read, as findi
     return (await store.explain()).findings.map(({ cause }) => cause);
   };
   await expect
-    .poll(causes, { timeout: 20_000, interval: 500 })
+    .poll(causes, { timeout: 40_000, interval: 500 })
     .toEqual(
       expect.arrayContaining(
         [/alarm NOSPACE.*history/, /watch stream of 127.0.0.1/, /size limit.*client 127.0.0.1/].map((text) =>

@@ -35,3 +35,4 @@ export {
 export type { Occurrences } from './signals/occurrences.js';
 export { formatAmount, formatBytes, formatDuration } from './signals/quantities.js';
 export * from './signals/recent-traffic.js';
+export type { StalledWork } from './signals/stalled-work.js';

@@ -72,11 +72,11 @@ export interface ClientSettings {
   readonly token: string | undefined;
   readonly timeoutMs: number;
   readonly followsRollbacks: boolean;
-  /** Tells the application of a problem in the background. Never throws. */
-  warn(subject: string, cause: unknown): void;
+  /** Tells the application of a problem in the background. Never throws. The default warning also shows `detail`. */
+  warn(subject: string, cause: unknown, detail?: string): void;
   /**
-   * Like `warn`, for problems that affect the application's work, such as a missed run or a lost lease. The client of
-   * `embed` also reports them to the node's monitoring (`Channel.monitor`).
+   * Like `warn`, for problems that affect the application's work, such as a lost lease, and that the store does not
+   * record. The client of `embed` also reports them to the node's monitoring (`Channel.monitor`).
    */
   jobFailed(subject: string, cause: unknown): void;
   /** Like `jobFailed`, for what a function of the application has thrown. The default warning shows its stack and causes. */

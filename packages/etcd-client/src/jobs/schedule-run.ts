@@ -1,5 +1,5 @@
 /** One call of a schedule's function: when it is told to stop, and what counts as a success. */
-import { describeThrown, shorten } from '@synod/core/toolkit';
+import { describeStack, describeThrown, shorten } from '@synod/core/toolkit';
 import { Scope, waitAtMost } from '../cancellation.js';
 import { isInterruption } from '../recipes/election.js';
 import type { Ticket } from '../recipes/lock.js';
@@ -44,7 +44,7 @@ export async function callWork(
   // Include the attempt number, because a warning with the same text as the previous one would be suppressed.
   const which = attempt === 1 ? 'the run' : `attempt ${attempt} of the run`;
   const subject = `${which} of ${job.subject} for ${scheduledAt.toISOString()} has failed`;
-  job.connection.settings.workThrew(subject, failure.error);
+  job.connection.settings.warn(subject, failure.error, describeStack(failure.error));
   const error = shorten(describeThrown(failure.error), errorLengthMax);
   return { outcome: 'failed', endedAt: Date.now(), error };
 }

@@ -1,4 +1,5 @@
 /** The keys of a lock's contenders (holders and waiters): how they are recognized, and what their values hold. */
+import { hostname } from 'node:os';
 import { ownCopy } from '@synod/core/toolkit';
 import type { CallOptions } from '../cancellation.js';
 import type { Connection } from '../connection/connection.js';
@@ -14,8 +15,27 @@ export interface ContenderValue {
 
 /** A value without this header has a limit of 1, like the keys that etcd's own locks and elections write. */
 const header = /^\0limit=(\d+)\0/;
+const headerBytesMax = 32;
 /** A lease id that a store has generated, in hexadecimal. Shorter names are common for data. */
 const leaseName = /^([1-9a-f][0-9a-f]{11,14}|[1-7][0-9a-f]{15})$/;
+
+/** Returns the name under which this process holds locks and runs jobs, unless the application gives another. */
+export function ownProcessName(): string {
+  return `${hostname()}:${process.pid}`;
+}
+
+/**
+ * Returns the value of a key that names its process. It always has the header, which tells it from the key of a
+ * candidate in an election, whose value is the application's data.
+ */
+export function encodeProcess(limit: number): Uint8Array {
+  return ownCopy(Buffer.from(`\0limit=${limit}\0${ownProcessName()}`));
+}
+
+/** Returns whether a value has the header, so that its key belongs to a lock or a semaphore of this client. */
+export function hasLockHeader(value: Uint8Array): boolean {
+  return header.test(Buffer.from(value.subarray(0, headerBytesMax)).toString());
+}
 
 /** Returns the value of a contender's key. */
 export function encodeContender({ limit, text }: ContenderValue): Uint8Array {

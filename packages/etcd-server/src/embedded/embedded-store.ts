@@ -13,7 +13,7 @@ import {
   parseString,
 } from '@synod/core/toolkit';
 import type { CloseOptions } from '@synod/etcd-client';
-import { createClient, parseCloseOptions } from '@synod/etcd-client/internal/wire';
+import { createCountedClient, parseCloseOptions } from '@synod/etcd-client/internal/wire';
 import {
   applicationOptionNames,
   checkEffects,
@@ -153,7 +153,7 @@ async function openStore(
     onEnding?.();
     if (hasHolders) leaving = direct?.leases?.leaveToExpire();
   };
-  const client = createClient([{ ...channel, monitor: observer.callers, close: onClose }], options.client);
+  const client = createCountedClient({ ...channel, close: onClose }, observer.callers, options.client);
   await openHost(host, { options, settings, observer, sharing }, signal);
   const { node, server } = host.opened();
   const leases = new ProcessLeases(server.backend.kv);
@@ -191,14 +191,14 @@ async function openStore(
     client,
     endpoint,
     failed,
-    members: node.members,
+    members: observer.counted(node.members),
     get leader() {
       return node.leader;
     },
     get isReady() {
       return closed === undefined && node.status().isReady;
     },
-    ...operatorCalls(node, observer),
+    ...observer.traffic.work.counting('store', operatorCalls(node, observer)),
     close,
     [Symbol.asyncDispose]: () => close(),
   };

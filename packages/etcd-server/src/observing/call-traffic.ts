@@ -8,8 +8,6 @@ import type { CallListeners } from '../wire/server-call.js';
 
 /** Methods that wait on purpose, or whose work takes long. Their duration says nothing about the node. */
 const waiting = /^(Lock|Campaign|Compact|Defragment|Hash|HashKV|MoveLeader|Member(?!List).*)$/;
-/** A canceled call counts as timed out only if it has lasted `ms`, or the fraction `shareOfDeadline` of its timeout. */
-const patience = { ms: 200, shareOfDeadline: 0.8 };
 
 /** Maps etcd's error texts to refusal codes, the categories under which failed calls are counted. */
 const codesByText: readonly (readonly [RegExp, string])[] = [
@@ -39,8 +37,8 @@ const codesByStatus: Readonly<Record<number, string>> = {
 
 /**
  * Returns listeners that count calls in `traffic`. Set `isInProcess` for a client in this process. Such a client
- * reports a timeout itself once it has stopped retrying, so the listeners do not count the statuses `unavailable` and
- * `canceled` as refusals.
+ * reports a timeout itself once it has stopped retrying, so the listeners count neither the status `unavailable`
+ * nor the calls that it gives up.
  */
 export function countCalls(traffic: RecentTraffic, isInProcess = false) {
   const timed = new Map<MethodName, boolean>();
@@ -50,34 +48,36 @@ export function countCalls(traffic: RecentTraffic, isInProcess = false) {
       const nowMs = performance.now();
       const durationMs = timed.get(method) ? nowMs - call.startMs : 0;
       traffic.response(method.method, call, durationMs, nowMs);
-      if (message === undefined || (isInProcess && (code === status.unavailable || code === status.canceled)))
-        return;
-      // The Election service's own errors, such as "election: no leader", are normal answers and not refusals.
-      if (message.startsWith('election: ')) return;
-      // Revoking a lease that is already gone is not a refusal: the caller has the result that it wanted.
-      if (method.method === 'LeaseRevoke' && code === status.notFound) return;
-      const { address, timeoutMs = Number.POSITIVE_INFINITY } = call;
-      if (code !== status.canceled && code !== status.deadlineExceeded) {
-        const refusal = codesByText.find(([text]) => text.test(message))?.[1] ?? codesByStatus[code];
-        // The error message for an invalid request can quote keys, so replace it unless it is a fixed text of etcd.
-        const text =
-          refusal === 'INVALID_ARGUMENT' && !message.startsWith('etcdserver: ')
-            ? 'an invalid field'
-            : message;
-        if (refusal !== undefined) traffic.refusal(refusal, address, () => `${method.method}: ${text}`);
-      } else if (
-        timed.get(method) &&
-        durationMs >= Math.min(patience.ms, patience.shareOfDeadline * timeoutMs)
-      )
-        traffic.refusal(
-          'TIMED_OUT',
-          address,
-          () => `${method.method}: the client gave up after ${Math.round(durationMs)} ms`,
-        );
+      const { address } = call;
+      // A client in this process counts the outcomes of its operations itself.
+      const isCounted = !isInProcess && timed.get(method);
+      if (code === status.canceled || code === status.deadlineExceeded) {
+        if (!isCounted) return;
+        const text = `the client gave up after ${Math.round(durationMs)} ms`;
+        traffic.work.failed(method.method, address, { code: 'TIMED_OUT', message: text }, nowMs);
+        return traffic.gaveUp(durationMs, address, () => `${method.method}: ${text}`);
+      }
+      if (isInProcess && code === status.unavailable) return;
+      const refusal = message === undefined ? undefined : refusalOf(method, code, message);
+      if (refusal !== undefined)
+        traffic.refusal(refusal.code, address, () => `${method.method}: ${refusal.text}`);
+      else if (isCounted) traffic.work.succeeded(method.method, address);
     },
     onStreamed: ({ method }, { address, responseBytes }) =>
       traffic.response(method, { address, requestBytes: 0, responseBytes }, 0),
   } satisfies CallListeners;
+}
+
+/** Returns how to count an error; `undefined` if it is a normal answer. */
+function refusalOf({ method }: MethodName, statusCode: number, message: string) {
+  // The Election service's own errors, such as "election: no leader", are normal answers and not refusals.
+  if (message.startsWith('election: ')) return undefined;
+  // Revoking a lease that is already gone is not a refusal: the caller has the result that it wanted.
+  if (method === 'LeaseRevoke' && statusCode === status.notFound) return undefined;
+  const code = codesByText.find(([text]) => text.test(message))?.[1] ?? codesByStatus[statusCode];
+  // The error message for an invalid request can quote keys, so replace it unless it is a fixed text of etcd.
+  const quotesKeys = code === 'INVALID_ARGUMENT' && !message.startsWith('etcdserver: ');
+  return code === undefined ? undefined : { code, text: quotesKeys ? 'an invalid field' : message };
 }
 
 /** Names of gRPC's status codes, by number. */

@@ -11,6 +11,9 @@ import type { Backend } from '../services/backend.js';
 import { inSlices } from '../slices.js';
 import type { Subscriber } from '../watch/change-feed.js';
 
+/** Returns the summary of a key, or `undefined` to ignore it. Must not throw. */
+type Summarize<Summary> = (kv: KeyValue, before: Summary | undefined) => Summary | undefined;
+
 /** Subscribes to the store's change feed, and updates `summaries` until `store.feed.delete` unsubscribes it. */
 export class FollowedKeys<Summary> implements Subscriber {
   readonly interval: Subscriber['interval'];
@@ -21,10 +24,9 @@ export class FollowedKeys<Summary> implements Subscriber {
   loaded: Promise<unknown> | undefined;
   readonly #store: Backend;
   readonly #prefix: Uint8Array;
-  readonly #summarize: (kv: KeyValue) => Summary | undefined;
+  readonly #summarize: Summarize<Summary>;
 
-  /** @param summarize - Returns `undefined` to ignore a key. Must not throw. */
-  constructor(store: Backend, prefix: Uint8Array, summarize: (kv: KeyValue) => Summary | undefined) {
+  constructor(store: Backend, prefix: Uint8Array, summarize: Summarize<Summary>) {
     this.#store = store;
     this.#prefix = prefix;
     this.#summarize = summarize;
@@ -53,9 +55,10 @@ export class FollowedKeys<Summary> implements Subscriber {
   *#read(keys: Iterable<Pick<KeyValue, 'key'>>): Steps<void> {
     for (const { key } of keys) {
       const kv = this.#store.machine.get(key);
-      const summary = kv && this.#summarize(kv);
-      if (summary === undefined) this.summaries.delete(seededKey(keyText(key)));
-      else this.summaries.set(seededKey(keyText(key)), summary);
+      const id = seededKey(keyText(key));
+      const summary = kv && this.#summarize(kv, this.summaries.get(id));
+      if (summary === undefined) this.summaries.delete(id);
+      else this.summaries.set(id, summary);
       if (isStepFull(key.length + (kv?.value.length ?? 0))) yield;
     }
   }

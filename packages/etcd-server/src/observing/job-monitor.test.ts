@@ -149,3 +149,46 @@ test.each(['after', 'before'])(
     expect(deleted).toHaveBeenCalledOnce();
   },
 );
+
+test('reports the schedules that fail or are overdue, and no others', async () => {
+  const { put, sample } = await start();
+  const nowMs = Date.now();
+  const now = vi.spyOn(Date, 'now').mockReturnValue(nowMs);
+  onTestFinished(() => now.mockRestore());
+  const run = { scheduledAt: 0, process: 'web1' };
+  const after = (agoMs: number, ...outcomes: string[]) => ({
+    recent: outcomes.map((outcome) => ({ ...run, outcome, endedAt: nowMs - agoMs, error: 'no server' })),
+  });
+  const records = {
+    failed: after(15_000, 'missed', 'failed', 'succeeded'),
+    often: after(0, ...Array(10).fill('failed')),
+    missing: after(0, ...Array(10).fill('missed')),
+    frequent: after(9_000, 'failed', 'missed', 'failed'),
+    abandoned: { running: [{ ...run, id: 'gone' }] },
+    paused: { isPaused: true, ...after(60_000, 'failed') },
+    recovered: after(60_000, 'succeeded', 'failed', 'failed'),
+    hung: { nextAt: 1_000, running: [{ ...run, id: 'alive' }] },
+    skipping: { nextAt: 1_000, running: [{ ...run, id: 'alive', isSkipping: true }] },
+  };
+  const write = (name: string, more: object) => put(`synod/schedules/${name}`, recordDueAt(2 * nowMs, more));
+  await put('synod/schedule-runs/alive');
+  for (const [name, more] of Object.entries(records)) await write(name, more);
+  const named = () =>
+    sample()
+      .split('\n')
+      .map((line) =>
+        line
+          .match(/^\w+|(?<=")\w+(?=")/g)
+          ?.sort()
+          .join(' '),
+      );
+  const late = ['hung scheduleOverdue', 'scheduleSkips skipping'];
+  await expect.poll(named, patience).toEqual(['failed missing often scheduleFailing', ...late]);
+  expect(sample()).toContain('"failed" fails. Its last run in web1 failed: no server');
+
+  // The first failures of a frequent job are no longer in its record.
+  await write('frequent', after(-15_000, 'failed', 'missed', 'failed'));
+  await write('failed', { succeededAt: nowMs, ...after(0, 'succeeded', 'failed') });
+  now.mockReturnValue(nowMs + 15_000);
+  expect(named()).toEqual(['abandoned frequent missing often scheduleFailing', ...late]);
+});

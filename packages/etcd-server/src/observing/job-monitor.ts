@@ -2,15 +2,16 @@
  * Detects long waits for locks and overdue or failing schedules, for `synod explain` and the metrics. A lock is a queue
  * of keys ordered by token (the key's create revision). The first `limit` keys hold the lock, and the rest wait.
  */
-import { ownCopy } from '@synod/core/toolkit';
+import { describeValue, ownCopy, shorten } from '@synod/core/toolkit';
 import {
   contenderOf,
   isLockKey,
   lateFromOf,
   recordFormat,
+  type ScheduleRecord,
   scheduleKeys,
 } from '@synod/etcd-client/internal/wire';
-import type { MetricValues } from '@synod/telemetry';
+import type { EventKind, MetricValues } from '@synod/telemetry';
 import { formatDuration, type Occurrences } from '@synod/telemetry/internal';
 import { type KeyValue, keysWith, keyText } from '../kv/index.js';
 import { type SeededKey, seededKey } from '../kv/store/large-map.js';
@@ -43,19 +44,33 @@ interface ScheduleSummary {
   readonly succeededAtMs: number;
   /** Whether the last run failed or was lost. `false` while the schedule is paused, so pausing clears the alert. */
   readonly isFailing: boolean;
+  readonly failure: Failure | undefined;
   readonly isPaused: boolean;
   /** The oldest of the schedule's runs in progress. */
-  readonly run: { readonly id: string; readonly process: string } | undefined;
+  readonly run: { readonly id: string; readonly process: string; readonly isSkipping: boolean } | undefined;
   readonly modRevision: number;
+  /** When this node first saw that the lease of `run` is gone. */
+  lostAtMs?: number;
+}
+
+/** The failures of a schedule since its last success. They are reported from the time `fromMs` on. */
+interface Failure {
+  readonly fromMs: number;
+  readonly text: string;
 }
 
 /** Time after which a wait for a lock is reported as `lockAwaited`, in milliseconds. */
 const noticedMs = 1_500;
-/** Time after which a wait for a lock is reported as `lockHeld`, and a late schedule as `scheduleOverdue`. */
+/** Time after which a wait for a lock is reported as `lockHeld`, and a schedule that is late or has failed. */
 const patienceMs = 15_000;
 /** Time for which a waiter that has given up is remembered. */
 const giveUpMs = 30_000;
 const repeats = 3;
+/** A schedule whose runs fail this often in a row is reported at once. */
+const failuresMin = 10;
+/** A report names this many schedules, and shows this much of a text in their records. */
+const namedMax = 5;
+const textLengthMax = 200;
 /** Bounds the size of the metrics, because any client can create schedules. */
 const metricsMax = { schedules: 1000, nameLength: 200 };
 /** A larger value is not the record of a schedule, and would take long to parse. */
@@ -87,7 +102,7 @@ export class JobMonitor {
     this.#locks.set(id, { ...known, name: prefix.toString('utf8', 0, slash), keys, limit, wasAwaited });
   }
 
-  /** Adds lock problems and at most one overdue schedule to `history`. Returns whether a monitored lock has waiters. */
+  /** Adds the problems of locks and schedules to `history`. Returns whether a monitored lock has waiters. */
   sample(history: History, nowMs = performance.now()): boolean {
     let hasWaiters = false;
     for (const [id, lock] of this.#locks) {
@@ -150,13 +165,33 @@ export class JobMonitor {
 
   #sampleSchedules(history: History): void {
     const nowMs = Date.now();
-    const overdue = this.#schedules().find(({ lateFromMs }) => nowMs - lateFromMs > patienceMs);
-    if (overdue === undefined) return;
-    const { name, lateFromMs, run } = this.#showingLoss(overdue);
-    const why = run === undefined ? 'no process has started it' : `its run in ${run.process} has not ended`;
-    history.add(
-      'scheduleOverdue',
-      () => `the schedule "${name}" is ${formatDuration(nowMs - lateFromMs)} overdue: ${why}`,
+    const all = this.#schedules().map((schedule) => this.#showingLoss(schedule));
+    const report = (
+      kind: EventKind,
+      found: readonly ScheduleSummary[],
+      describe: (each: ScheduleSummary) => string,
+    ) => {
+      const more = found.length > namedMax ? [`and ${found.length - namedMax} more`] : [];
+      if (found.length > 0)
+        history.add(kind, () => [...found.slice(0, namedMax).map(describe), ...more].join('; '));
+    };
+    const late = Object.groupBy(
+      all.filter(({ lateFromMs }) => nowMs - lateFromMs > patienceMs),
+      ({ run }) => (run?.isSkipping ? 'skipping' : 'overdue'),
+    );
+    report(
+      'scheduleFailing',
+      all.filter(({ failure }) => failure !== undefined && failure.fromMs <= nowMs),
+      ({ name, failure }) => `the schedule ${describeValue(name)} ${failure?.text}`,
+    );
+    report('scheduleOverdue', late.overdue ?? [], ({ name, lateFromMs, run }) => {
+      const why = run === undefined ? 'no process has started it' : `its run in ${run.process} has not ended`;
+      return `the schedule ${describeValue(name)} is ${formatDuration(nowMs - lateFromMs)} overdue: ${why}`;
+    });
+    report(
+      'scheduleSkips',
+      late.skipping ?? [],
+      ({ name, run }) => `the run of the schedule ${describeValue(name)} in ${run?.process} has not ended`,
     );
   }
 
@@ -170,7 +205,13 @@ export class JobMonitor {
     if (run === undefined || find(scheduleKeys.run + run.id) !== undefined) return schedule;
     // If the record has changed since the summary was made, the run may have ended normally.
     if (find(scheduleKeys.record + name)?.modRevision !== modRevision) return schedule;
-    return { ...schedule, run: undefined, isFailing: !isPaused };
+    schedule.lostAtMs ??= Date.now();
+    const loss = {
+      fromMs: schedule.lostAtMs + patienceMs,
+      text: `fails. Its last run in ${run.process} was lost`,
+    };
+    const failure = isPaused ? undefined : (schedule.failure ?? loss);
+    return { ...schedule, run: undefined, isFailing: !isPaused, failure };
   }
 
   #schedules(): ScheduleSummary[] {
@@ -217,25 +258,54 @@ function sampleLock(lock: Lock, history: History, nowMs: number): void {
   else if (waitedMs > noticedMs || gaveUpAtMs.includes(nowMs)) history.add('lockAwaited', describe);
 }
 
-function scheduleOf({ key, value, modRevision }: KeyValue): ScheduleSummary | undefined {
+function scheduleOf(
+  { key, value, modRevision }: KeyValue,
+  before?: ScheduleSummary,
+): ScheduleSummary | undefined {
   if (value.length > recordBytesMax) return undefined;
   try {
     const record = recordFormat.decode(value);
     if (record.isRemoved) return undefined;
     const { running, recent, succeededAt = 0 } = record;
+    const [run] = running;
     const isPaused = Boolean(record.isPaused);
     const lastRun = recent.find(({ outcome }) => outcome !== 'missed');
+    const earlier = before?.succeededAtMs === succeededAt ? before.failure : undefined;
     return {
       name: Buffer.from(key).toString('utf8', scheduleRecords.key.length),
       lateFromMs: lateFromOf(record),
       succeededAtMs: succeededAt,
       isFailing: !isPaused && lastRun !== undefined && lastRun.outcome !== 'succeeded',
+      failure: isPaused ? undefined : failureOf(record, earlier),
       isPaused,
-      run: running[0] && { id: String(running[0].id), process: String(running[0].process) },
+      run: run && { id: String(run.id), process: shown(run.process), isSkipping: run.isSkipping === true },
       modRevision,
     };
   } catch {
     // Another program has written the key.
     return undefined;
   }
+}
+
+/** @param earlier - From the previous record, because the record of a frequent job has room for only the last seconds. */
+function failureOf({ recent, running }: ScheduleRecord, earlier: Failure | undefined): Failure | undefined {
+  const successAt = recent.findIndex(({ outcome }) => outcome === 'succeeded');
+  const since = successAt < 0 ? recent : recent.slice(0, successAt);
+  const failed = since.filter(({ outcome }) => outcome !== 'missed');
+  const [last] = failed;
+  if (last === undefined)
+    return since.length >= failuresMin && running.length === 0
+      ? { fromMs: 0, text: 'misses all its occurrences' }
+      : undefined;
+  const fromMs = failed.length >= failuresMin ? 0 : Number(failed.at(-1)?.endedAt ?? 0) + patienceMs;
+  const fate = last.outcome === 'lost' ? 'was lost' : `failed: ${shown(last.error)}`;
+  return {
+    fromMs: Math.min(fromMs, earlier?.fromMs ?? fromMs),
+    text: `fails. Its last run in ${shown(last.process)} ${fate}`,
+  };
+}
+
+/** Any client can write a record, so its texts can have any length and type. */
+function shown(text: unknown): string {
+  return shorten(String(text), textLengthMax);
 }

@@ -61,10 +61,12 @@ export class StoreObserver extends NodeObserver {
   /** `true` in the program `synod`, where operators log in as etcd users; `false` in an application. */
   readonly isProgram: boolean;
   readonly calls = new CallMetrics(this.traffic);
-  /** Callbacks through which etcd's services and an embedded node's client report failures and locks in use. */
+  /** Callbacks through which etcd's services and an embedded node's client report outcomes and locks in use. */
   readonly callers = {
     failed: (code: string, message: string, address?: string) =>
       this.traffic.refusal(code, address, () => message),
+    gaveUp: (waitedMs: number, message: string) => this.traffic.gaveUp(waitedMs, undefined, () => message),
+    work: this.traffic.work,
     followLock: (key: Uint8Array, limit: number) => this.#jobs?.followLock(key, limit),
   };
   port: ObservedPort | undefined;

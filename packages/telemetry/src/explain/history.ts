@@ -22,7 +22,9 @@ const phrases: Readonly<Record<string, string>> = {
   clockStepped: 'saw its clock jump',
   lockAwaited: 'saw callers wait for a lock',
   lockHeld: 'saw callers wait long for a lock',
+  scheduleFailing: 'saw a failing schedule',
   scheduleOverdue: 'saw an overdue schedule',
+  scheduleSkips: 'saw a schedule skip occurrences',
 } satisfies Record<EventKind, string>;
 
 /** Returns the events of all nodes, oldest first. */

@@ -192,13 +192,10 @@ const clients = {
   synod_client_watches: gauge('Open watches of the etcd API.', {
     etcd: ['etcd_debugging_mvcc_watcher_total'],
   }),
-  synod_client_watch_streams_behind: gauge(
-    'Watch streams that have been behind for at least three seconds.',
-    {
-      etcd: ['etcd_debugging_mvcc_slow_watcher_total'],
-      panel: 'Slow watchers',
-    },
-  ),
+  synod_client_watch_streams_behind: gauge('Watch streams that have been behind for at least 15 seconds.', {
+    etcd: ['etcd_debugging_mvcc_slow_watcher_total'],
+    panel: 'Slow watchers',
+  }),
   grpc_server_started_total: counter('Started calls of the etcd API.', {
     labels: ['grpc_method', 'grpc_service', 'grpc_type'],
   }),

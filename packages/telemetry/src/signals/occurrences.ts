@@ -46,9 +46,7 @@ export class Occurrences<Kind extends string = HistoryKind> {
     run.lastAtMs = nowMs;
     if (nowMs - (run.episodes.at(-1) ?? Number.NEGATIVE_INFINITY) < episodeMs) return;
     if (run.episodes.push(nowMs) > episodesKept) run.episodes.shift();
-    // Remove control characters, because the text can come from a client or a peer and is printed to terminals.
-    const text = describe().replaceAll(/\p{Cc}+/gu, ' ');
-    run.detail = shorten(text, detailLengthMax, detailLengthMax / 2);
+    run.detail = detailOf(describe(), detailLengthMax);
   }
 
   /** Forgets the occurrences of one kind and peer, such as disconnects that turn out to be a restart. */
@@ -72,6 +70,15 @@ export class Occurrences<Kind extends string = HistoryKind> {
       detail: run.detail,
     }));
   }
+}
+
+/**
+ * Prepares the message of an error for a finding, which is logged and printed to terminals. Removes control characters,
+ * because the text can come from a client or a peer, and the complaints of a schema, because they can quote a value.
+ */
+export function detailOf(message: string, lengthMax: number): string {
+  const text = message.replace(/(the (?:value|input) of .{1,800}? is not valid): .*/s, '$1');
+  return shorten(text.replaceAll(/\p{Cc}+/gu, ' '), lengthMax, lengthMax / 2);
 }
 
 /**

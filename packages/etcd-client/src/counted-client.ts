@@ -1,0 +1,167 @@
+/**
+ * The client of an embedded node. It tells the node how each call of the application ends, so that the diagnosis can
+ * name an operation that never succeeds. The client's own calls, such as those of a schedule, are not counted.
+ */
+import { type Client, clientOf } from './client.js';
+import { Connection } from './connection/connection.js';
+import type { ClientOptions } from './connection/settings.js';
+import { EtcdError, hasCode } from './errors.js';
+import type { Changes, Keys } from './keys/keys.js';
+import type { Channel, ClientMonitor, WorkMonitor } from './wire/channel.js';
+
+/** Returns a client that reports to `monitor`. It lists each method, so a new one does not compile without its line. */
+export function createCountedClient(
+  channel: Channel,
+  monitor: ClientMonitor,
+  options?: ClientOptions,
+): Client {
+  const connection = new Connection([{ ...channel, monitor }], options);
+  const client = clientOf(connection);
+  const counter = new Counter(connection, monitor.work);
+  const keys = (prefix: string, format?: 'json') =>
+    counter.call('client.keys', prefix, () => countedKeys(client.keys(prefix, format), prefix, counter));
+  const control =
+    <Result>(operation: string, call: (name: string, options?: never) => Result) =>
+    (name: string, options?: object) =>
+      counter.call(operation, name, () => call(name, options as never));
+  const { schedules } = client;
+  return {
+    // The cast is safe: the overloads of `keys` differ only in the type of value that `format` produces.
+    keys: keys as Client['keys'],
+    txn: (...given) => counter.limited('client.txn', undefined, () => client.txn(...given)),
+    session: (...given) => counter.call('client.session', undefined, () => client.session(...given)),
+    withLock: (...given) => counter.waiting('client.withLock', given[0], () => client.withLock(...given)),
+    lock: (...given) => counter.waiting('client.lock', given[0], () => client.lock(...given)),
+    tryLock: (...given) => counter.call('client.tryLock', given[0], () => client.tryLock(...given)),
+    lead: (...given) => counter.waiting('client.lead', given[0], () => client.lead(...given)),
+    leader: (...given) => counter.items('client.leader', given[0], () => client.leader(...given), always),
+    schedule: (...given) => counter.call('client.schedule', given[0], () => client.schedule(...given)),
+    schedules: {
+      status: control('schedules.status', schedules.status),
+      trigger: control('schedules.trigger', schedules.trigger),
+      pause: control('schedules.pause', schedules.pause),
+      resume: control('schedules.resume', schedules.resume),
+      remove: control('schedules.remove', schedules.remove),
+    },
+    share: (...given) => counter.call('client.share', given[0], () => client.share(...given)),
+    register: (...given) => counter.call('client.register', given[0], () => client.register(...given)),
+    discover: (...given) =>
+      counter.items('client.discover', given[0], () => client.discover(...given), always),
+    close: client.close,
+    [Symbol.asyncDispose]: client[Symbol.asyncDispose],
+  };
+}
+
+function countedKeys<Value>(keys: Keys<Value>, prefix: string, counter: Counter): Keys<Value> {
+  return {
+    get: (...given) => counter.limited('keys.get', prefix, () => keys.get(...given)),
+    put: (...given) => counter.limited('keys.put', prefix, () => keys.put(...given)),
+    delete: (...given) => counter.limited('keys.delete', prefix, () => keys.delete(...given)),
+    update: (...given) => counter.limited('keys.update', prefix, () => keys.update(...given)),
+    clear: (...given) => counter.call('keys.clear', prefix, () => keys.clear(...given)),
+    revision: (...given) => counter.call('keys.revision', prefix, () => keys.revision(...given)),
+    mirror: (...given) => counter.call('keys.mirror', prefix, () => keys.mirror(...given)),
+    list: (...given) => counter.items('keys.list', prefix, () => keys.list(...given)),
+    watch: (...given) => counter.items('keys.watch', prefix, () => keys.watch(...given), outcomeOfChanges),
+    unchanged: (...given) => counter.call('keys.unchanged', prefix, () => keys.unchanged(...given)),
+    putting: (...given) => counter.call('keys.putting', prefix, () => keys.putting(...given)),
+    deleting: (...given) => counter.call('keys.deleting', prefix, () => keys.deleting(...given)),
+  };
+}
+
+/** Counts the kinds of calls. */
+class Counter {
+  readonly #connection: Connection;
+  readonly #work: WorkMonitor;
+
+  constructor(connection: Connection, work: WorkMonitor) {
+    this.#connection = connection;
+    this.#work = work;
+  }
+
+  call<Result>(operation: string, subject: string | undefined, call: () => Result): Result {
+    return this.#work.count(operation, subject, call, isFalseCondition);
+  }
+
+  /** Counts a call that is refused while too many are open. A flood of refused calls must not each keep a callback. */
+  limited<Value>(operation: string, subject: string | undefined, call: () => Promise<Value>): Promise<Value> {
+    const overload = this.#connection.overload();
+    if (overload === undefined) return this.call(operation, subject, call);
+    this.#work.failed(operation, subject, overload);
+    return Promise.reject(overload);
+  }
+
+  /** Counts a call that waits for its turn. The store itself reports waiters that keep giving up. */
+  waiting<Value>(operation: string, subject: string, call: () => Promise<Value>): Promise<Value> {
+    return this.#work.count(
+      operation,
+      subject,
+      call,
+      (error) => isFalseCondition(error) || hasGivenUp(error),
+    );
+  }
+
+  /**
+   * Counts an iteration. One that ends without an error has succeeded.
+   *
+   * @param outcomeOf - For an endless one, each of whose items counts as a call.
+   */
+  items<Item>(
+    operation: string,
+    subject: string,
+    create: () => AsyncIterable<Item>,
+    outcomeOf?: (item: Item) => EtcdError | 'succeeded',
+  ): AsyncIterable<Item> {
+    // The end that follows a failure is no success.
+    let hasFailed = false;
+    const record = (outcome: unknown) => {
+      hasFailed = outcome !== 'succeeded';
+      if (hasFailed) this.#work.failed(operation, subject, outcome);
+      else this.#work.succeeded(operation, subject);
+    };
+    const failed = (error: unknown): never => {
+      record(error);
+      throw error;
+    };
+    const passed = (step: IteratorResult<Item>) => {
+      if (step.done && !hasFailed) record('succeeded');
+      else if (!step.done && outcomeOf !== undefined) record(outcomeOf(step.value));
+      return step;
+    };
+    try {
+      const source = create();
+      return {
+        [Symbol.asyncIterator]() {
+          const items = source[Symbol.asyncIterator]();
+          return {
+            next: () => items.next().then(passed, failed),
+            return: async () => passed((await items.return?.()) ?? { done: true, value: undefined }),
+          };
+        },
+      };
+    } catch (error) {
+      return failed(error);
+    }
+  }
+}
+
+function always(): 'succeeded' {
+  return 'succeeded';
+}
+
+/** A watch yields an invalid value instead of throwing, so it fails while it yields nothing else. */
+function outcomeOfChanges({ changes }: Changes<unknown>): EtcdError | 'succeeded' {
+  const [first] = changes;
+  return first?.type === 'invalid' && changes.every(({ type }) => type === 'invalid')
+    ? first.error
+    : 'succeeded';
+}
+
+function isFalseCondition(error: unknown): boolean {
+  return hasCode(error, 'CONDITION_FAILED');
+}
+
+/** An error of the work under a lock has the effect `unknown`. */
+function hasGivenUp(error: unknown): boolean {
+  return error instanceof EtcdError && error.effect === 'none' && /^(TIMED_OUT|ABORTED)$/.test(error.code);
+}
