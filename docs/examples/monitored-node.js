@@ -19,6 +19,7 @@ const pending = new Set();
 let isStopping = false;
 const server = createServer((request, response) => {
   if (isStopping) response.setHeader('connection', 'close');
+  if (isStopping && request.url?.startsWith('/ops/v1/health')) return void response.writeHead(503).end();
   // The function is called for all requests that are not for the node.
   operate(request, response, () => {
     const answered = node.commands.add().then(

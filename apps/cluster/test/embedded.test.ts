@@ -70,6 +70,11 @@ it('operates an embedded cluster through one endpoint', async () => {
   expect(await synod(endpoint, 'member', 'remove', 'n3')).toMatch(/n2 +(voter|leader)[^\n]*\n$/);
   // The gateway's stream of events must not keep the application from ending.
   nodes[1]?.signal('SIGTERM');
+  // Once it closes its connections, its health check must fail. On a busy machine, it may have ended by then.
+  const probe = () => fetch(`http://127.0.0.1:${port + 1}/ops/v1/health`).catch(() => undefined);
+  let health = await probe();
+  while (health?.headers.get('connection') === 'keep-alive') health = await health.text().then(probe);
+  expect(health?.status ?? 503).toBe(503);
   expect(await nodes[1]?.ended).toMatchObject({ code: 0 });
   // The commands of the application must not be read as those of the key-value store.
   const { stdout: dump } = await runSynod(['wal', 'dump', join(data, 'n3')]);
