@@ -6,7 +6,7 @@ import { quoteDetail } from './history.js';
 
 /** Errors that a fault of the cluster can cause. */
 const serviceCodes =
-  /^(TIMED_OUT|ABORTED|UNAVAILABLE|OUTCOME_UNKNOWN|STALE|OVERLOADED|SESSION_LOST|REFUSED|NO_SPACE|STORAGE_FULL|STATE_DI)/;
+  /^(TIMED_OUT|ABORTED|UNAVAILABLE|OUTCOME_UNKNOWN|NO_ANSWER|STALE|OVERLOADED|SESSION_LOST|REFUSED|NO_SPACE|STORAGE_FULL|STATE_DI)/;
 
 /**
  * Returns one finding for each operation whose calls all fail, and for each kind of reader that is behind.
