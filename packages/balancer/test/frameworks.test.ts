@@ -194,7 +194,7 @@ describe('a whole URL as the target, in Hono', () => {
       checked = new URL(c.req.url).origin;
       return proxy(upstream, c.req.raw, options);
     });
-    const front = await serve(createServer(getRequestListener(app.fetch)));
+    const front = await serve(asyncServer(getRequestListener(app.fetch)));
     const { body } = await ask(front, { path: 'https://chosen.example/' });
     return { checked, received: String(body) };
   }
