@@ -20,7 +20,7 @@ import {
   type Term,
 } from '@synod/core';
 import { entryBytes, invariant, sameMembership } from '@synod/core/toolkit';
-import { type ForeignPeers, fingerprintOfFounders, type GroupMark, groupMark } from './group.js';
+import { type ForeignPeers, fingerprintOfFounders, type GroupStamp, groupStamp } from './group.js';
 import { type Lease, leaseTermsOf } from './lease.js';
 import { copySnapshotMeta, Memberships } from './memberships.js';
 import type { SharedSettings } from './options.js';
@@ -36,7 +36,7 @@ export interface EngineState<Message extends EngineMessage = EngineMessage> {
   readonly hostChecksGroup: boolean;
   /** Fingerprint of the founding members, for the hard state. */
   readonly foundersFingerprint: Fingerprint;
-  readonly mark: GroupMark;
+  readonly stamp: GroupStamp;
   readonly foreignPeers: ForeignPeers;
   readonly random: Random;
   readonly startNumber: number;
@@ -156,7 +156,7 @@ export function initialState<Message extends EngineMessage>(
     sharesBytes: start.sharesBytes === true,
     hostChecksGroup: start.hostChecksGroup === true,
     foundersFingerprint,
-    mark: groupMark(foundersFingerprint, rule, leaseTermsOf(settings)),
+    stamp: groupStamp(foundersFingerprint, rule, leaseTermsOf(settings)),
     foreignPeers: new Map(),
     random: new Random(seed),
     startNumber: Math.max(lastStart, damage?.starts ?? 0) + 1,

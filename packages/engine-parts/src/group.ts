@@ -1,10 +1,10 @@
 /**
  * Keeps a node in its group. Two nodes that disagree about the founding members or the quorum rule can each find a
  * quorum without the other, and then commit different commands. So a node stores a fingerprint of the founders and
- * refuses a restart with others, and it marks its messages and ignores those with another mark.
+ * refuses a restart with others, and it stamps its messages and ignores those with another stamp.
  *
  * The founders always come from the options, never from a log or a snapshot, so a node that is added later has the same
- * fingerprint. Lease terms are in the mark but are not stored, because they may change while all nodes are stopped.
+ * fingerprint. Lease terms are in the stamp but are not stored, because they may change while all nodes are stopped.
  */
 import {
   type EngineMessage,
@@ -18,12 +18,12 @@ import {
 } from '@synod/core';
 
 /** The fields of a message that say to which group its sender belongs. */
-export interface GroupMark {
+export interface GroupStamp {
   readonly group: number;
   readonly leaseTerms: LeaseTerms | undefined;
 }
 
-/** The nodes whose latest message had another mark, with the difference and the tick of that message. */
+/** The nodes whose latest message had another stamp, with the difference and the tick of that message. */
 export type ForeignPeers = Map<NodeId, { readonly reason: string; readonly tick: number }>;
 
 /** Returns the fingerprint of the founders' ids, roles and ordinals. It is stored, so it must never change. */
@@ -53,18 +53,18 @@ export function demandSavedFounders(
   );
 }
 
-/** Returns the mark of a group. `rule` is absent for majorities. */
-export function groupMark(founders: Fingerprint, rule?: Fingerprint, leaseTerms?: LeaseTerms): GroupMark {
+/** Returns the stamp of a group. `rule` is absent for majorities. */
+export function groupStamp(founders: Fingerprint, rule?: Fingerprint, leaseTerms?: LeaseTerms): GroupStamp {
   const digest = new FingerprintBuilder().text(founders).text(rule).digest();
   // 30 bits, because V8 stores such a number without an allocation.
   return { group: Number.parseInt(digest.slice(0, 8), 16) >>> 2, leaseTerms };
 }
 
-/** Writes a mark into a message that the engine has just created. */
-export function markMessage(message: EngineMessage, { group, leaseTerms }: GroupMark): void {
-  const marked: Partial<Record<keyof GroupMark, unknown>> = message;
-  marked.group = group;
-  if (leaseTerms !== undefined) marked.leaseTerms = { ...leaseTerms };
+/** Writes a stamp into a message that the engine has just created. */
+export function stampMessage(message: EngineMessage, { group, leaseTerms }: GroupStamp): void {
+  const stamped: Partial<Record<keyof GroupStamp, unknown>> = message;
+  stamped.group = group;
+  if (leaseTerms !== undefined) stamped.leaseTerms = { ...leaseTerms };
 }
 
 /**
@@ -72,7 +72,7 @@ export function markMessage(message: EngineMessage, { group, leaseTerms }: Group
  * anything in the message takes effect, its term included.
  */
 export function reasonForeign(
-  own: GroupMark,
+  own: GroupStamp,
   foreign: ForeignPeers,
   message: EngineMessage,
   tick: number,
@@ -86,7 +86,7 @@ export function reasonForeign(
   return reason;
 }
 
-function differenceOf(own: GroupMark, { from, group, leaseTerms }: EngineMessage): string | undefined {
+function differenceOf(own: GroupStamp, { from, group, leaseTerms }: EngineMessage): string | undefined {
   if (group === undefined) return undefined;
   if (group !== own.group) return `${from} was started with other founding members or other quorums`;
   const isSame =

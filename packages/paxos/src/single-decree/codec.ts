@@ -5,7 +5,7 @@
  */
 import { ByteReader, type Bytes, ByteWriter, DecodeError, type MessageCodec, type Term } from '@synod/core';
 import { parseBytes } from '@synod/core/toolkit';
-import { checkReader, checkWriter, markBit, readMark, withMark, writeMark } from '@synod/engine-parts';
+import { checkReader, checkWriter, readStamp, stampBit, withStamp, writeStamp } from '@synod/engine-parts';
 import { readSavedRule, type SavedRule, writeSavedRule } from '../saved-group.js';
 import { messageFormat, readVote, typeNumbers, writeVote } from './message-format.js';
 import type { SingleDecreeMessage, SingleDecreeVote } from './messages.js';
@@ -28,15 +28,15 @@ import type { SingleDecreeMessage, SingleDecreeVote } from './messages.js';
 export const singleDecreeMessageCodec: Pick<MessageCodec<SingleDecreeMessage>, 'encode' | 'decode'> = {
   encode(message, writer) {
     checkWriter(writer);
-    writer.u8(typeNumbers[message.type] | markBit(message));
+    writer.u8(typeNumbers[message.type] | stampBit(message));
     messageFormat.write(message, writer);
-    writeMark(message, writer);
+    writeStamp(message, writer);
   },
   decode(reader, from, to, sharesBytes = false) {
     checkReader(reader);
     const first = reader.u8();
-    const message = messageFormat.read(first & ~withMark, reader, from, to);
-    if (first & withMark) readMark(message, reader);
+    const message = messageFormat.read(first & ~withStamp, reader, from, to);
+    if (first & withStamp) readStamp(message, reader);
     if (!sharesBytes) messageFormat.copyInPlace(message);
     return message;
   },
