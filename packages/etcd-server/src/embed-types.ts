@@ -36,14 +36,14 @@ export interface ServeOptions {
   readonly tls?: PortTls | undefined;
   /**
    * Secret of at least 16 characters that clients send as `Authorization: Bearer TOKEN`. With a list, each is accepted.
-   * `etcdctl` cannot send it, so use `tls.ca` for that program. Pass the secret itself: the path of a file would become
-   * the secret. Default: none.
+   * `etcdctl` cannot send it, so use `tls.ca` for that program. The path of a file is refused, or causes a warning in a
+   * list. Default: none.
    */
   readonly token?: string | readonly string[] | undefined;
   /**
    * Token for operators. If it is set, this port also serves the routes of `requestHandler`, which the `synod` commands
    * use. The token allows reading and changing all data, and changing the members. Default: none, so of these routes
-   * only `/v1/health` and `/metrics` are served. As with `token`, pass the secret itself and not a path.
+   * only `/v1/health` and `/metrics` are served. As with `token`, the path of a file is refused.
    */
   readonly operatorToken?: string | readonly string[] | undefined;
   /**

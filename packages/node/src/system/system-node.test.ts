@@ -22,6 +22,7 @@ async function optionsOf(id: string) {
 
 it.each<[object, string, RegExp]>([
   [{ peers: exposed }, 'UNPROTECTED', /set token/],
+  [{ token: import.meta.filename }, 'INVALID_ARGUMENT', /^token is the path of a file/],
   [{ peers: exposed, token: undefined, tls: undefined }, 'UNPROTECTED', /set token/],
   [{ peers: exposed, token: '' }, 'INVALID_ARGUMENT', /token/],
   [{ peers: exposed, token: false }, 'INVALID_ARGUMENT', /token/],

@@ -2,7 +2,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { InvalidArgumentError } from '@synod/core';
-import { observedLookup } from '@synod/core/toolkit';
+import { checkTokenIsNoPath, emitWarning, observedLookup } from '@synod/core/toolkit';
 import { WebSocket } from 'ws';
 import { isBun } from '../sockets/is-bun.js';
 import { Listener } from '../sockets/listener/listener.js';
@@ -44,6 +44,7 @@ export function createWebSocketTransport(options: WebSocketTransportOptions): We
       'the transport cannot verify the certificates of clients of listen.server: set tls.mutual to false and use a token, or give the transport its own port',
     );
   const keys = options.token === undefined ? undefined : parseTokens(options.token);
+  checkTokenIsNoPath(options.token ?? [], 'token', emitWarning);
   return new SocketTransport(settings, options.peers, {
     afterTurn,
     tls,

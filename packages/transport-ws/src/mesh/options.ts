@@ -125,7 +125,7 @@ export interface WebSocketTransportOptions {
   /**
    * The cluster's shared secret. Both ends of a connection prove that they hold the secret before either admits the
    * other. The secret itself is never sent. 16 to 1024 bytes of UTF-8. Use 32 random bytes in base64, because without
-   * TLS an eavesdropper can guess tokens offline. Pass the secret itself: the path of a file would become the secret.
+   * TLS an eavesdropper can guess tokens offline. The path of a file is refused, or causes a warning in a list.
    *
    * With a list, a node uses the first token when it connects, and accepts any of them. To change the token, configure
    * all nodes with `[old, new]`, then all with `[new, old]`, then all with `[new]`.
