@@ -46,8 +46,8 @@ export async function runGuides(folder, compile, installSimulator) {
 }
 
 /**
- * Compiles and runs the two counters of an engine in a folder where its package is installed: that of the guide "Run an
- * engine yourself" with only the packages that it names, and then that of the README.
+ * Compiles and runs the two counters of an engine in a folder where its package is installed: that of the guide "Driving
+ * an engine" with only the packages that it names, and then that of the README.
  */
 export async function runCounters(folder, engine, compile, install) {
   const read = (file) => fs.readFileSync(path.join(root, file), 'utf8');

@@ -34,7 +34,7 @@ const engines: readonly Engine[] = [
 const founders = ['n1', 'n2', 'n3'];
 const seeds = Array.from({ length: 20 }, (_, at) => at + 1);
 
-it('the TypeScript blocks of "Run an engine yourself" are its whole program', () => {
+it('the TypeScript blocks of "Driving an engine" are its whole program', () => {
   const read = (path: string) => readFileSync(new URL(path, import.meta.url), 'utf8');
   const codeOf = (text: string) => text.split('\n').filter((line) => line !== '' && !line.startsWith('//'));
   const blocks = read('../guide/run-an-engine.md').match(/(?<=```ts\n).*?(?=```)/gs) ?? [];

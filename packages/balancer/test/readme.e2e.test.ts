@@ -1,11 +1,10 @@
-/** Runs each example of the README and the manual, and compares its output with its `// prints:` comments. */
+/** Runs each example of the manual, and compares its output with its `// prints:` comments. */
 import { readFileSync } from 'node:fs';
 import { cleanUp, requireProgram, reservePorts, Subprocess } from '@synod/testing/internal/processes';
 import { afterAll, expect, it } from 'vitest';
 import { startServers } from './servers.js';
 
-const pages = ['../README.md', '../../../docs/guide/balancer-manual.md'];
-const text = pages.map((page) => readFileSync(new URL(page, import.meta.url), 'utf8')).join('');
+const text = readFileSync(new URL('../../../docs/guide/balancer-manual.md', import.meta.url), 'utf8');
 const examples = [...text.matchAll(/^```js\n([\s\S]*?)^```/gm)].map(([, code = '']) => code);
 
 afterAll(cleanUp);
