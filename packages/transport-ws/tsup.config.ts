@@ -11,4 +11,12 @@ export default library({
     'node-platform': 'src/clients/client/node-platform.ts',
   },
   external: ['#client-platform'],
+  plugins: [
+    {
+      // esbuild imports some chunks only for their side effects. They have none, so a user's bundler would warn of that.
+      name: 'without-bare-imports',
+      renderChunk: (code) => ({ code: code.replace(/^import "\.\/chunk-\w+\.js";\n/gm, '') }),
+    },
+    ...(library().plugins ?? []),
+  ],
 });
