@@ -1,7 +1,7 @@
 /** Notices that a connection to the server is dead, and shows the server that it is not. */
 import type { Clock } from '@synod/core';
+import type { ExchangeLink } from '../../calls/exchange-link.js';
 import { silentPeriodsMax } from '../../sockets/heartbeat.js';
-import type { BatchLink } from '../link/batch-link.js';
 
 /** The wall clock is read this often. Unlike timers, it shows that the machine has slept. */
 const tickMs = 1000;
@@ -12,7 +12,7 @@ const heartbeatBytesMax = 6;
 
 /** Watches one connection. It counts periods and ticks, so that a pause of this process does not look like silence. */
 export class Liveness {
-  readonly #link: BatchLink;
+  readonly #link: Pick<ExchangeLink, 'push'>;
   readonly #clock: Clock;
   readonly #heartbeatMs: number;
   readonly #onSilence: () => void;
@@ -24,7 +24,7 @@ export class Liveness {
   #stopTicks: (() => void) | undefined;
 
   /** @param heartbeatMs - The server's period. */
-  constructor(link: BatchLink, clock: Clock, heartbeatMs: number, onSilence: () => void) {
+  constructor(link: Pick<ExchangeLink, 'push'>, clock: Clock, heartbeatMs: number, onSilence: () => void) {
     this.#link = link;
     this.#clock = clock;
     this.#heartbeatMs = heartbeatMs;
