@@ -38,6 +38,8 @@ const searches = {
   'test state machine': '/guide/testing-your-application',
   'load balancing': '/guide/balancing',
   websocket: '/packages/transport-ws',
+  'live view': '/guide/live-views',
+  'live counter': '/guide/transport-clients',
   'raft vs paxos': '/guide/raft-and-paxos',
   docker: '/guide/deployment',
   tls: '/guide/security',

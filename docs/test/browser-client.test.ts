@@ -1,10 +1,9 @@
-/** Runs the built client of `@synod/transport-ws` in Chromium, and the example that gives a page a replicated machine. */
+/** Runs the built client of `@synod/transport-ws` in Chromium. */
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, Subprocess } from '@synod/testing/internal/processes';
 import {
   CallFailedError,
   type ClientCall,
@@ -13,13 +12,12 @@ import {
   typedCalls,
 } from '@synod/transport-ws';
 import { build } from 'esbuild';
-import { afterAll, afterEach, expect, it, onTestFinished, type TestContext } from 'vitest';
+import { afterAll, expect, it, onTestFinished, type TestContext } from 'vitest';
 import { launchBrowser } from '../../apps/dashboard/test/browser.js';
 
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url));
 let browser: Awaited<ReturnType<typeof launchBrowser>> | undefined;
 
-afterEach(cleanUp);
 afterAll(() => browser?.close());
 
 async function bundleClient(): Promise<string> {
@@ -104,7 +102,7 @@ async function openClient(test: TestContext, isListed = true) {
 it('the bundle for browsers contains nothing of the server or the mesh', async () => {
   const bundle = await bundleClient();
   const server = await readFile(pathOf('../../packages/transport-ws/dist/index.js'), 'utf8');
-  for (const name of ['onClientUp', 'authenticate', 'cluster', 'node:']) {
+  for (const name of ['onClientUp', 'authenticate', 'historyBytesMax', 'cluster', 'node:']) {
     expect(server).toContain(name);
     expect(bundle).not.toContain(name);
   }
@@ -154,28 +152,4 @@ it('a page of another origin is refused before its cookie is looked at', async (
   await expect.poll(() => run('return events[0]')).toBe('retrying');
   expect(seen.events[0]).toMatchObject({ type: 'connectionRejected', reason: 'ORIGIN' });
   expect(seen.authentications).toBe(0);
-});
-
-it('the example shows one total in two pages, also after a crash of the server', async (test) => {
-  // Below this folder, the server finds its packages.
-  await mkdir(pathOf('../node_modules/.cache'), { recursive: true });
-  const cwd = await mkdtemp(pathOf('../node_modules/.cache/browser-'));
-  onTestFinished(() => rm(cwd, { recursive: true, force: true }));
-  const options = { format: 'esm', absWorkingDir: pathOf('../examples/browser'), tsconfigRaw: {} } as const;
-  await build({ ...options, entryPoints: ['page.ts'], bundle: true, outfile: `${cwd}/page.js` });
-  await build({ ...options, entryPoints: ['server.ts'], outfile: `${cwd}/server.mjs` });
-  const server = new Subprocess([process.execPath, 'server.mjs'], { cwd });
-  const [, url = ''] = await server.printed(/open (.*)\n/);
-  const [first, second] = [await openPage(test, url), await openPage(test, url)];
-  const shown = () => Promise.all([first.textContent('output'), second.textContent('output')]);
-  await expect.poll(shown).toEqual(['0', '0']);
-  await first.click('button');
-  await expect.poll(shown).toEqual(['1', '1']);
-  server.signal('SIGKILL');
-  await server.ended;
-  await expect.poll(shown).toEqual(['offline', 'offline']);
-  server.start();
-  await expect.poll(shown).toEqual(['1', '1']);
-  await second.click('button');
-  await expect.poll(shown).toEqual(['2', '2']);
 });

@@ -5,13 +5,16 @@ import { followTutorial } from './tutorial-runner.js';
 
 afterEach(cleanUp);
 
-it.each(['docs/guide/tutorial-raft.md', 'docs/guide/tutorial-balancer.md', 'docs/guide/tutorial.md'])(
-  'every step of %s prints what the page shows',
-  { timeout: 300_000 },
-  async (page) => {
-    await followTutorial(page);
-  },
-);
+it.each([
+  'docs/guide/tutorial-raft.md',
+  'docs/guide/tutorial-balancer.md',
+  'docs/guide/tutorial.md',
+  'packages/transport-ws/README.md',
+  'docs/guide/live-views.md',
+  'docs/guide/transport-mesh.md',
+])('every step of %s prints what the page shows', { timeout: 300_000 }, async (page) => {
+  await followTutorial(page);
+});
 
 it('the log shipper works as its tutorial shows, and when either end is killed during a transfer', async () => {
   const reader = await followTutorial('docs/guide/tutorial-delivery.md');
