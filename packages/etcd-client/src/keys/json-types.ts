@@ -1,12 +1,18 @@
 /** The types of values that are stored as JSON without a schema. A write calls `toJSON`, and no read undoes that. */
 import type { IfAny, LevelsBelow, Scalar } from '@synod/core/toolkit';
 
+/** An object that is stored as the result of its own conversion. */
+export interface HasToJson<Json> {
+  /** Returns what is stored. */
+  toJSON(...key: never): Json;
+}
+
 /** The types in `Value` that have a method `toJSON`, such as `Date` and those of `Temporal`. Ten levels are searched. */
 export type WithToJson<Value, Levels extends number = 10> = Value extends Scalar
   ? never
   : unknown extends Value
     ? never
-    : Value extends { toJSON(...key: never): unknown }
+    : Value extends HasToJson<unknown>
       ? Value
       : Levels extends 0
         ? never
@@ -20,15 +26,15 @@ export type WithToJson<Value, Levels extends number = 10> = Value extends Scalar
  * The type of a `Value` that was stored as JSON: each part with a method `toJSON` has become the result of that method.
  * So `StoredJson<{ due: Date }>` is `{ due: string }`.
  *
- * @typeParam Kept - The parts that may also have their original type. A write passes `unknown`, to accept both forms.
+ * @typeParam Kept - `unknown` lets each part also have its original type, as in a write.
  */
-export type StoredJson<Value, Kept = never> = IfAny<
-  WithToJson<Value>,
-  Value extends { toJSON(...key: never): infer Json }
-    ? Extract<Value, Kept> | StoredJsonParts<Json, Kept>
-    : StoredJsonParts<Value, Kept>,
-  Value
->;
+export type StoredJson<Value, Kept = never> = {
+  // As a field, this type is computed only if it is selected.
+  converted:
+    | (Value & Kept)
+    | (Value extends HasToJson<infer Json> ? StoredJsonParts<Json, Kept> : StoredJsonParts<Value, Kept>);
+  same: Value;
+}[IfAny<WithToJson<Value>, 'converted', 'same'>];
 
 /** Applies {@link StoredJson} to the fields or elements of a value. */
 export type StoredJsonParts<Value, Kept> = unknown extends Value

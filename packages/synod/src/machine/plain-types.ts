@@ -19,6 +19,6 @@ export type NotPlain<
  */
 export type PlainDataOnly<Found> = IfAny<
   Found,
-  { 'must be plain data, such as a string or a number': Found },
+  { [Each in Extract<Found, [string, unknown]> as `${Each[0]} must be plain data, but has`]: Each[1] },
   unknown
 >;
