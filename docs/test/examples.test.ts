@@ -33,6 +33,12 @@ it('in the guide to handlers, a booking logs once, and an error keeps its name',
   expect(output).toBe('2000-01-01T00:00:00.000Z book: A1 is booked\nSeatTaken\n');
 });
 
+it('a machine and keys keep an instant, a date and a zoned time', async () => {
+  expect(await runExample('times.ts')).toBe(
+    '2000-01-01T00:00:00Z 5 2030-03-04T09:00:00+01:00[Europe/Berlin]\n2030-03-04T08:00:00Z\n9\n',
+  );
+});
+
 it('a task moves with the leadership, and its old token is refused', async () => {
   expect(await runExample('leader-task.js')).toBe(
     'the new token is greater: true\na late command of the old task is accepted: false\n',
