@@ -5,8 +5,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { cleanUp, reservePorts, runCommand } from '@synod/testing/internal/processes';
-import { afterEach, describe, expect, it } from 'vitest';
+import { cleanUp, runCommand } from '@synod/testing/internal/processes';
+import { afterEach, expect, it } from 'vitest';
 
 afterEach(cleanUp);
 
@@ -86,35 +86,16 @@ function runCode(code: string): Promise<string> {
 const read = (file: string) => readFileSync(new URL(file, import.meta.url), 'utf8');
 const examplesOf = (page: string) => read(page).match(/(?<=^```js\n).*?(?=^```)/gms) ?? [];
 
-it.each([
-  ['raft', 0, /^. leads\n(. applies hello\n){3}$/],
-  ['paxos', 0, /^. leads\n(. applies hello\n){3}$/],
-  ['paxos', 2, /^a knows (red|blue)\nb knows \1\nc knows \1\n$/],
-  ['integrity', 3, /^delivered 1\ndelivered 2\ndelivered 3\ndelivered 4\ndelivered 5\n$/],
-])('the README of %s has a short example number %i that works', async (name, position, expected) => {
-  const code = examplesOf(`../../packages/${name}/README.md`)[position] ?? '';
-  expect(code.split('\n').length).toBeLessThanOrEqual(40);
-  expect(await runCode(code)).toMatch(expected);
+it('the example of a sender and a receiver delivers each block once, although packets are lost', async () => {
+  const code = examplesOf('../guide/ack-retry.md').find((each) => each.includes('++packets % 3')) ?? '';
+  expect(await runCode(code)).toBe('delivered 1\ndelivered 2\ndelivered 3\ndelivered 4\ndelivered 5\n');
 });
 
-describe('the main README', () => {
-  const [consensus = '', balancing = '', checksums = ''] = examplesOf('../../README.md');
-
-  it('commits a command with Raft, and with the import that it names for Multi-Paxos', async () => {
-    const [, create = '', name = ''] =
-      /For Multi-Paxos, use `(\w+)` from `(\S+)`/.exec(read('../../README.md')) ?? [];
-    const paxos = consensus.replaceAll('createRaftEngine', create).replace('@synod/raft', name);
-    for (const code of [consensus, paxos])
-      expect(await runCode(code)).toMatch(/^. leads\n(. applies hello\n){3}$/);
-  });
-
-  it('balances requests around a stopped server', async () => {
-    const port = await reservePorts(3);
-    const code = balancing.replace('8101, 8102, 8103', [port, port + 1, port + 2].join());
-    expect(await runCode(code)).toBe('a b c\na c\n');
-  });
-
-  it('computes checksums, and detects a damaged frame', async () => {
-    expect(await runCode(checksums)).toBe('477\ne3069283\n123456789\nincomplete\ndamaged\n');
-  });
+// tutorials.test.ts runs the examples of the READMEs as they stand.
+it('the main README commits a command with the import that it names for Multi-Paxos', async () => {
+  const [consensus = ''] = examplesOf('../../README.md');
+  const [, create = '', name = ''] =
+    /For Multi-Paxos, use `(\w+)` from `(\S+)`/.exec(read('../../README.md')) ?? [];
+  const paxos = consensus.replaceAll('createRaftEngine', create).replace('@synod/raft', name);
+  expect(await runCode(paxos)).toMatch(/^. leads\n(. applies hello\n){3}$/);
 });

@@ -9,11 +9,23 @@ it.each([
   'docs/guide/tutorial-raft.md',
   'docs/guide/tutorial-balancer.md',
   'docs/guide/tutorial.md',
+  'packages/raft/README.md',
+  'packages/paxos/README.md',
+  'packages/integrity/README.md',
+  'packages/balancer/README.md',
   'packages/transport-ws/README.md',
+  'packages/core/README.md',
   'docs/guide/live-views.md',
   'docs/guide/transport-mesh.md',
 ])('every step of %s prints what the page shows', { timeout: 300_000 }, async (page) => {
   await followTutorial(page);
+});
+
+it('every example of the main README prints what it shows', async () => {
+  // The demo and the programs that serve etcd's API have their own tests.
+  await followTutorial('README.md', (text) =>
+    text.slice(text.indexOf('## Install'), text.indexOf('### An etcd')),
+  );
 });
 
 it('the log shipper works as its tutorial shows, and when either end is killed during a transfer', async () => {
