@@ -49,7 +49,7 @@ export const search = {
 
 /** Returns the HTML of a page for the index. */
 function render(source, env, markdown) {
-  const guide = /^guide\/(.*)\.md$/.exec(env.relativePath)?.[1];
+  const guide = /^(?:guide\/)?(.*)\.md$/.exec(env.relativePath)?.[1];
   // The list of guides has only their titles.
   if (guide === 'README' || guide === 'index') return '';
   return markdown.render(source, env).replace(/<h(\d) id="([^"]+)".*?<\/h\1>/g, (heading, level, id) => {
