@@ -144,14 +144,15 @@ it('leaves a usable page after a hit is opened in another tab', async () => {
   await expectUsablePage();
 });
 
-it('opens a hit on the same page with Enter, and does not open the search again', async () => {
-  await page.goto(`${reference}etcd-client/interfaces/Client.html`);
-  await page.getByRole('button', { name: 'Search' }).click();
-  await page.getByRole('combobox').fill('withLock');
+it('opens a hit with Enter, and does not open the search again', async () => {
+  await searchInReference('crc32c');
   await page.getByRole('option').first().waitFor();
+  await page.locator('#tsd-search-trigger').evaluate((button) => {
+    button.addEventListener('click', () => sessionStorage.setItem('reopened', 'yes'));
+  });
   await page.keyboard.press('Enter');
-  await page.waitForURL(/#withlock/i);
-  await expectUsablePage();
+  await page.waitForURL(/crc32c/);
+  expect(await page.evaluate(() => sessionStorage.getItem('reopened'))).toBeNull();
 });
 
 it('restores a usable page from the back/forward cache after a search', async (test) => {

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { describeValue } from './describe-value.js';
-import { printableLine, shellWord, shorten } from './printed-text.js';
+import { printableLine, shellWord, shorten, shortenToBytes } from './printed-text.js';
 
 const text = 'é😀\n\u001b[31m\u007f\u009b\u2028\u202e';
 
@@ -64,6 +64,15 @@ it('omits a grapheme that exceeds the limit, and looks only at the ends of a hug
   expect(shorten(`ab${'\u0301'.repeat(1_000_000)}`, 20, 5)).toBe('a…');
   expect(shorten('🇩🇪'.repeat(1_000_000), 10)).toBe('🇩🇪🇩🇪…');
   expect(Math.max(...segment.mock.calls.map(([part]) => part.length))).toBeLessThan(25);
+});
+
+it.each([
+  ['שלום', 'שלום'],
+  ['שלום עולם', 'שלום…'],
+  ['x'.repeat(50), `${'x'.repeat(9)}…`],
+  ['😀'.repeat(50), '😀…'],
+])('shortens %j to at most 12 bytes', (whole, shortened) => {
+  expect(shortenToBytes(whole, 12)).toBe(shortened);
 });
 
 it('describes a long string without splitting a grapheme', () => {

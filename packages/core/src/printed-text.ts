@@ -27,6 +27,19 @@ export function shorten(text: string, lengthMax: number, endLengthMax = 0): stri
   return `${text.slice(0, firstOmitted?.index ?? 0)}…${end.slice(lastOmitted?.segment.length)}`;
 }
 
+/** Calls {@link shorten} for a field of a protocol whose limit is in bytes of UTF-8, and at least 6. */
+export function shortenToBytes(text: string, bytesMax: number): string {
+  // The ellipsis takes up to two bytes more than what it replaces.
+  let bytes = 2;
+  let length = 0;
+  for (const character of text) {
+    bytes += character.length === 2 ? 4 : character < '\u0080' ? 1 : character < '\u0800' ? 2 : 3;
+    if (bytes > bytesMax) break;
+    length += character.length;
+  }
+  return shorten(text, length);
+}
+
 /**
  * Returns a text as one line that a terminal only displays. Line breaks and tabs become spaces, and other control
  * characters become escapes such as `\u001b`. So a line of JSON keeps its value.

@@ -109,8 +109,9 @@ function useClipping(text: string) {
 /** Measures without the button and the end. Otherwise a text that was once clipped would stay so, for lack of their room. */
 function overflows(element: HTMLElement): boolean {
   const whole = element.closest('.whole-text');
+  const opener = whole?.querySelector('.text-opener');
   // Only a near miss is measured again, because each change of style costs a layout.
-  if (whole?.querySelector('.text-opener') && element.scrollWidth < 2 * whole.clientWidth)
+  if (whole && opener && element.scrollWidth < whole.clientWidth + opener.clientWidth)
     whole.classList.add('is-measured');
   const result = element.scrollWidth > element.clientWidth || element.scrollHeight > element.clientHeight + 1;
   whole?.classList.remove('is-measured');

@@ -1,7 +1,7 @@
 /** A gRPC call on an HTTP/2 stream ("gRPC over HTTP2" in the gRPC repository). Codes and texts of errors are etcd's. */
 
 import type { Steps } from '@synod/core';
-import { shorten } from '@synod/core/toolkit';
+import { shortenToBytes } from '@synod/core/toolkit';
 import {
   type Call,
   decode,
@@ -104,9 +104,7 @@ export function refuse(stream: Http2Stream, error: RpcError): void {
 }
 
 function trailersOf({ code, message }: RpcError): Record<string, string> {
-  // The ellipsis takes up to two bytes more than what it replaces.
-  const { read: fitting } = new TextEncoder().encodeInto(message, Buffer.allocUnsafe(errorBytesMax - 2));
-  const encoded = Buffer.from(shorten(message, fitting))
+  const encoded = Buffer.from(shortenToBytes(message, errorBytesMax))
     .toString('latin1')
     .replace(/[^ -$&-~]|^ | $/g, (byte) => `%${Buffer.from(byte, 'latin1').toString('hex').toUpperCase()}`);
   return { 'grpc-status': String(code), 'grpc-message': encoded };

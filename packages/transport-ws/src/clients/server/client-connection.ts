@@ -1,7 +1,7 @@
 /** The server's end of one WebSocket, from the client's hello until the socket is closed. */
 import type { Socket } from 'node:net';
 import { ByteReader, DecodeError } from '@synod/core';
-import { describeThrown, invariant } from '@synod/core/toolkit';
+import { describeThrown, invariant, shortenToBytes } from '@synod/core/toolkit';
 import type { WebSocket } from 'ws';
 import type { Connection } from '../../calls/call-handler.js';
 import { indefiniteFailure } from '../../calls/exchange-error.js';
@@ -158,7 +158,7 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
     this.#heap?.leave();
     const text = printable(reason);
     if (code === undefined) this.#socket.terminate();
-    else this.#socket.close(code, text.replace(/[^ -~]/g, '?').slice(0, closeReasonBytesMax));
+    else this.#socket.close(code, shortenToBytes(text, closeReasonBytesMax));
     this.#host.budget.update(this);
     this.#host.onEnded(this, text);
     this.link?.end(indefiniteFailure(code === closeCode.closing ? 'CLOSED' : 'PEER_LOST', text));
