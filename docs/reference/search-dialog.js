@@ -14,14 +14,8 @@ input.addEventListener('input', () => {
   input.removeAttribute('aria-activedescendant');
   pending = showHits();
 });
-input.addEventListener('keydown', (event) => {
-  if (event.key !== 'Enter') return;
-  // The closing dialog returns the focus to the search button, which this key would then press.
-  event.preventDefault();
-  // TypeDoc opens a selected hit. But none is selected while the index loads, or after a click into the field.
-  if (input.getAttribute('aria-activedescendant')) return;
-  void pending.then(() => list.querySelector('a')?.click());
-});
+// It runs before TypeDoc's listener, after which the dialog is closed and no hit is selected.
+input.addEventListener('keydown', openFirstHit, { capture: true });
 // A hit on the same page only changes the fragment, so the dialog would stay open.
 list.addEventListener('click', () => dialog.close());
 // TypeDoc covers and locks the page, and undoes that only if it has closed the dialog itself.
@@ -30,6 +24,14 @@ dialog.addEventListener('close', () => {
   document.getElementById('tsd-overlay')?.remove();
   for (const property of ['overflow', 'padding-right']) document.body.style.removeProperty(property);
 });
+
+/** TypeDoc opens a selected hit. But none is selected while the index loads, or after a click into the field. */
+function openFirstHit(event) {
+  if (event.key !== 'Enter') return;
+  // The closing dialog returns the focus to the search button, which this key would then press.
+  event.preventDefault();
+  if (!input.getAttribute('aria-activedescendant')) void pending.then(() => list.querySelector('a')?.click());
+}
 
 /** .vitepress/reference.js writes this module when it builds the site. */
 function loadSearch() {

@@ -144,14 +144,15 @@ it('leaves a usable page after a hit is opened in another tab', async () => {
   await expectUsablePage();
 });
 
-it('opens a hit with Enter, and does not open the search again', async () => {
+it('opens the selected hit with Enter, and does not open the search again', async () => {
   await searchInReference('crc32c');
-  await page.getByRole('option').first().waitFor();
+  const second = await page.locator('#tsd-search-results a').nth(1).getAttribute('href');
+  await page.keyboard.press('ArrowDown');
   await page.locator('#tsd-search-trigger').evaluate((button) => {
     button.addEventListener('click', () => sessionStorage.setItem('reopened', 'yes'));
   });
   await page.keyboard.press('Enter');
-  await page.waitForURL(/crc32c/);
+  await page.waitForURL(({ href }) => href.replace('.html', '') === `${origin}${second}`);
   expect(await page.evaluate(() => sessionStorage.getItem('reopened'))).toBeNull();
 });
 
