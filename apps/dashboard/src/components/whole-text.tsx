@@ -49,7 +49,7 @@ export function WholeText(properties: WholeTextProperties) {
     <Tag
       class={isProse ? 'text-prose' : 'text-line'}
       dir={hasQuotes ? 'ltr' : 'auto'}
-      data-end={isClipped && !isProse ? endOf(line) : undefined}
+      data-end={isClipped && !isProse ? endOf(text) : undefined}
     >
       <span ref={clipping}>{hasQuotes ? <Sentence text={line} /> : line}</span>
     </Tag>
@@ -80,9 +80,9 @@ function lineOf(text: string): string {
   return shorten(text, lineLengthMax, 2 * endLength).replace(/\p{Cc}/gu, symbolOf);
 }
 
-/** Returns the last graphemes of a line, without an ellipsis, which the browser draws. A short line has no separate end. */
-function endOf(line: string): string | undefined {
-  return line.length > 2 * endLength ? shorten(line, endLength + 1, endLength).slice(1) : undefined;
+/** Returns the last graphemes of a text, without an ellipsis, which the browser draws. A short text has no separate end. */
+function endOf(text: string): string | undefined {
+  return text.length > 2 * endLength ? lineOf(shorten(text, endLength + 1, endLength)).slice(1) : undefined;
 }
 
 /** Unicode has a picture for each of the first 32 control characters, from U+2400. */

@@ -52,6 +52,8 @@ const requestTimeoutMs = 10_000;
 /** The gateway accepts 16 KiB of URL and headers together. These limits leave room for the rest. */
 const urlLengthMax = 15_000;
 const encodedKeyLengthMax = 14_000;
+/** Browsers keep requests alive only while their bodies have at most 64 KiB together. */
+const keptAliveLengthMax = 1000;
 const methods = { put: 'PUT', get: 'GET', delete: 'DELETE' } as const;
 
 /** Puts, gets or deletes a key. */
@@ -65,8 +67,8 @@ export async function requestKey(request: KeyValueRequest): Promise<KeyValueResu
   const sent = await send<Partial<KeyDocument>>(`v1/kv/${path}${query}`, {
     method: methods[operation],
     body: written ?? null,
-    // A deletion may be the last request of a page that is being closed.
-    keepalive: operation === 'delete',
+    // Lets the request finish when the page is left. Otherwise the diagnosis would report a client that gave up.
+    keepalive: (written ?? '').length <= keptAliveLengthMax,
   });
   if (sent.type === 'problem')
     return sent.code === 'KEY_NOT_FOUND' ? { ...sent, type: 'missing', operation, key } : sent;
