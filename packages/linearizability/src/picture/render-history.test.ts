@@ -28,7 +28,7 @@ function bars(page: string): { kind: string; title: string }[] {
 }
 
 it('isolates quoted text, so that values in Hebrew keep their places', () => {
-  const model = register<string>();
+  const model = register();
   const history = [op('a', { type: 'write', value: 'שלום' } as const, undefined, 0, 1)];
   expect(bars(renderHistory(model, checkHistory(model, history)))[0]?.title).toContain(
     '\u2068&#34;שלום&#34;\u2069',
