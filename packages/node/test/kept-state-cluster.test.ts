@@ -92,7 +92,7 @@ describe.each(engineNames.flatMap((engine) => [[engine, 1000] as const, [engine,
       // The first start cuts the log, so the second one finds an intact but shorter log.
       for (const _ of [1, 2])
         await expect(start('n2')).rejects.toThrow(
-          /not empty, but the log .* was damaged.*Move its file away/,
+          /not empty, but the log .* was damaged.*Move its files away/,
         );
       expect(file('n2').total).toBe(10);
       files.set('n2', new KeptCounter());

@@ -100,7 +100,7 @@ describe.each(engineNames)('with %s', (engine) => {
     insert(50);
     for (const name of ['n1', 'mistyped', 'mistyped'])
       await expect(open(machine, { directory: at(name) })).rejects.toThrow(
-        /not empty, but the data directory has neither a command nor a snapshot.*move its file away/,
+        /not empty, but the data directory has neither a command nor a snapshot.*move its files away/,
       );
     expect(count()).toBe(50);
     await createCluster(target(), async () => ({ machine }));
@@ -122,7 +122,7 @@ describe.each(engineNames)('with %s', (engine) => {
     await recoverQuorum({ directory, machine: recovered.machine });
     const rows = recovered.count();
     expect(rows).toBeLessThan(20);
-    await expect(open(machine)).rejects.toThrow(/differs from the snapshot.*move its file away/);
+    await expect(open(machine)).rejects.toThrow(/differs from the snapshot.*move its files away/);
     expect(count()).toBe(20);
     await run(recovered.machine, 1);
     expect(recovered.count()).toBe(rows + 1);
@@ -131,7 +131,7 @@ describe.each(engineNames)('with %s', (engine) => {
   it('a backup is not read or restored into the file of a running node', async () => {
     const { count } = await runPastBackup();
     const { machine } = openTable();
-    const refusal = /not empty.*move the machine's file away/;
+    const refusal = /not empty.*move the machine's files away/;
     await expect(readBackup(at('backup'), machine)).rejects.toThrow(refusal);
     await expect(restore({ ...target(), file: at('backup'), machine })).rejects.toThrow(refusal);
     expect(count()).toBe(20);

@@ -84,20 +84,20 @@ export async function checkKeptState(
   if (stored.damage !== undefined)
     throw refusal(
       'the log of this node was damaged, and may lack some of its commands',
-      'Move its file away and start again. Keep that file until the other nodes have repaired this one',
+      'Move its files away and start again. Keep them until the other nodes have repaired this one',
     );
   if (stored.snapshot === undefined && !hasCommand(stored))
     throw refusal(
       'the data directory has neither a command nor a snapshot from which it could be rebuilt',
       'If this node has run before, use its directory. To found a cluster with this state, import it with ' +
-        'createCluster of @synod/node/backup. Otherwise move its file away and start again',
+        'createCluster of @synod/node/backup. Otherwise move its files away and start again',
     );
   // A restore, an import and a recovery leave a snapshot without entries. It can be older than the machine's file.
   const hasStarted = stored.entries.length > 0 || storedMark(storage, startedMark) !== undefined;
   if (!hasStarted && !(await equalsSnapshot(machine, storage)))
     throw refusal(
       'it differs from the snapshot in the data directory, which would replace its data',
-      'If this is the right directory, move its file away and start again',
+      'If this is the right directory, move its files away and start again',
     );
 }
 

@@ -41,7 +41,7 @@ export function checkEmpty({ keptState }: Pick<NodeMachine<unknown>, 'keptState'
   if (keptState === null || isEmpty(keptState)) return;
   throw new InvalidArgumentError(
     `the state machine is not empty, and the state in ${source} would replace its data. Nothing was changed. ` +
-      "Pass a machine with a new file, or move the machine's file away while no node uses it",
+      "Pass a machine with a new file, or move the machine's files away while no node uses it",
   );
 }
 

@@ -1,0 +1,121 @@
+import { appendFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+
+/** Number of recent transactions whose results are kept, so that a repeated one is not executed again. */
+const resultsMax = 100_000;
+
+/** SQL functions whose results can differ between nodes. */
+const unsafeFunctions = [
+  ...['random', 'randomblob', 'changes', 'total_changes', 'last_insert_rowid'],
+  ...['current_date', 'current_time', 'current_timestamp'],
+  ...['date', 'time', 'datetime', 'julianday', 'unixepoch', 'strftime', 'timediff'],
+];
+
+/** Codes of the errors that are the same on all nodes: SQLITE_ERROR, TOOBIG, CONSTRAINT, MISMATCH and RANGE. */
+const errorsOfStatements = [1, 18, 19, 20, 25];
+
+/** A state machine that executes transactions on an SQLite file. */
+export class SqliteMachine {
+  machineKind = 'sqlite';
+  settings = { resultsMax }; // a node with another value is refused
+  keptState = {
+    isEmpty: () => this.query('SELECT 1 FROM sqlite_schema LIMIT 1').length === 0,
+    // A new file has no table, and no counter from an earlier start.
+    clear: () => this.restore().finish(),
+  };
+  #file;
+  #db;
+
+  constructor(file) {
+    this.#file = file;
+    this.#db = openDatabase(file);
+  }
+
+  /** Returns the rows of a statement that only reads. Call it within `node.read`. */
+  query(sql, ...parameters) {
+    return this.#db.prepare(sql).all(...parameters);
+  }
+
+  /** Returns the result of a recent transaction: `{ rows }` or `{ error }`. */
+  resultOf(id) {
+    const [row] = this.query('SELECT result FROM replicated_results WHERE id = ?', id);
+    return row && JSON.parse(String(row.result));
+  }
+
+  apply(_index, command) {
+    const { id, statements } = JSON.parse(Buffer.from(command).toString());
+    this.#db.exec(`
+      PRAGMA query_only = OFF;
+      CREATE TABLE IF NOT EXISTS replicated_results (number INTEGER PRIMARY KEY, id TEXT UNIQUE, result TEXT)`);
+    if (this.resultOf(id) === undefined) {
+      const result = JSON.stringify(this.#transact(statements));
+      const insert = this.#db.prepare('INSERT INTO replicated_results (id, result) VALUES (?, ?)');
+      const oldest = Number(insert.run(id, result).lastInsertRowid) - resultsMax;
+      this.#db.prepare('DELETE FROM replicated_results WHERE number <= ?').run(oldest);
+    }
+    this.#db.exec('PRAGMA query_only = ON');
+  }
+
+  snapshot() {
+    return [this.#db.serialize()];
+  }
+
+  restore() {
+    const incoming = `${this.#file}.incoming`;
+    writeFileSync(incoming, '', { mode: 0o600 });
+    return {
+      write: (chunk) => appendFileSync(incoming, chunk),
+      finish: () => {
+        appendFileSync(incoming, '', { flush: true });
+        this.#db.close(); // also deletes SQLite's own log, which does not fit the new file
+        renameSync(incoming, this.#file);
+        this.#db = openDatabase(this.#file);
+      },
+    };
+  }
+
+  close() {
+    this.#db.close();
+    rmSync(`${this.#file}.incoming`, { force: true });
+  }
+
+  #transact(statements) {
+    try {
+      this.#db.exec('BEGIN');
+      const rows = statements.map(([sql, ...parameters]) => this.query(sql, ...parameters));
+      this.#db.exec('COMMIT');
+      return { rows: rows.at(-1) };
+    } catch (error) {
+      // A full or broken disk affects only this node, which must stop instead of skipping the transaction.
+      if (error.errcode !== undefined && !errorsOfStatements.includes(error.errcode % 256)) throw error;
+      if (this.#db.isTransaction) this.#db.exec('ROLLBACK');
+      return { error: error.message };
+    }
+  }
+}
+
+function openDatabase(file) {
+  const db = new DatabaseSync(file);
+  // The node's log makes the transactions durable, so SQLite need not sync each one.
+  db.exec(`
+    PRAGMA locking_mode = EXCLUSIVE;
+    PRAGMA journal_mode = WAL;
+    PRAGMA synchronous = NORMAL;
+    PRAGMA query_only = ON`);
+  for (const name of unsafeFunctions)
+    db.function(name, { varargs: true }, () => {
+      throw new Error(`${name}() can differ between nodes: pass its value as a parameter`);
+    });
+  return db;
+}
+
+/**
+ * Executes statements, each `[sql, ...parameters]`, as one transaction on all nodes. Returns `{ rows }` of the last
+ * statement, or `{ error }` if the transaction was rolled back. If the call throws, repeat it with the same `id`.
+ */
+export async function execute(node, machine, id, statements) {
+  if (typeof id !== 'string') throw new TypeError('the id of a transaction must be a string');
+  const command = Buffer.from(JSON.stringify({ id, statements }));
+  await node.retry((timeoutMs) => node.submit(command, { timeoutMs }));
+  return await node.retry((timeoutMs) => node.read(() => machine.resultOf(id), { timeoutMs }));
+}

@@ -1,0 +1,92 @@
+import { mkdirSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { setTimeout } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { openSystemNode } from '@synod/node/system';
+import { execute, SqliteMachine } from './sqlite-machine.js';
+
+/** The changes of the schema. Add new ones at the end, and never edit one that has run. */
+const migrations = [
+  'CREATE TABLE IF NOT EXISTS bookings (number INTEGER PRIMARY KEY AUTOINCREMENT, seat TEXT UNIQUE, guest TEXT, at TEXT)',
+];
+
+const text = { type: /** @type {const} */ ('string') };
+const options = { http: text, peers: text, address: text, join: text, replaces: text };
+const { values, positionals } = parseArgs({ options, allowPositionals: true });
+const [id = 'n1'] = positionals;
+
+mkdirSync('data/sqlite', { recursive: true, mode: 0o700 });
+const machine = new SqliteMachine(`data/sqlite/${id}.db`);
+const node = await openSystemNode({
+  id,
+  machine,
+  cluster: 'bookings',
+  directory: `data/sqlite/${id}`,
+  peers: values.peers
+    ? Object.fromEntries(values.peers.split(',').map((peer) => peer.split('=')))
+    : undefined,
+  address: values.address,
+  join: values.join,
+  token: process.env.SYNOD_TOKEN,
+});
+
+const server = createServer(async (request, response) => {
+  const { status, body } = await answer(request).catch((error) => {
+    console.error(error);
+    return { status: 503, body: { error: 'try again, and repeat a booking with the same Idempotency-Key' } };
+  });
+  response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
+});
+
+for (const signal of ['SIGINT', 'SIGTERM'])
+  process.once(signal, async () => {
+    await server[Symbol.asyncDispose]().catch(() => {}); // waits for the requests; fails if it never listened
+    await node.close();
+    machine.close();
+    process.exit();
+  });
+
+if (values.replaces) await keepTrying(() => node.members.replace(values.replaces ?? '', id));
+for (const [version, sql] of migrations.entries()) await migrate(version, sql);
+server.listen(Number(values.http), '127.0.0.1', () => console.log(`${id} serves`));
+
+async function answer(request) {
+  const url = URL.parse(request.url, 'http://localhost');
+  if (url?.pathname !== '/bookings') return { status: 404, body: { error: 'the only path is /bookings' } };
+  if (request.method !== 'POST') {
+    const query = () => machine.query('SELECT * FROM bookings ORDER BY number');
+    return { status: 200, body: await node.retry((timeoutMs) => node.read(query, { timeoutMs })) };
+  }
+  const key = request.headers['idempotency-key'];
+  const { seat, guest } = Object.fromEntries(url.searchParams);
+  if (!key || !seat || !guest)
+    return { status: 400, body: { error: 'a booking needs a seat, a guest and an Idempotency-Key' } };
+  const insert = 'INSERT INTO bookings (seat, guest, at) VALUES (?, ?, ?) RETURNING *';
+  const { rows, error } = await execute(node, machine, key, [
+    [insert, seat, guest, new Date().toISOString()],
+  ]);
+  return error === undefined ? { status: 201, body: rows[0] } : { status: 409, body: { error } };
+}
+
+/** Changes the schema, unless a server has done so before. In that case, the version's row already exists. */
+async function migrate(version, sql) {
+  const statements = [
+    ['CREATE TABLE IF NOT EXISTS migrations (version INTEGER PRIMARY KEY)'],
+    ['INSERT INTO migrations VALUES (?)', version],
+    [sql],
+  ];
+  const { error } = await keepTrying(() => execute(node, machine, crypto.randomUUID(), statements));
+  if (error !== undefined && !error.includes('migrations.version')) throw new Error(`${sql}: ${error}`);
+}
+
+/** Repeats a step of the start until it succeeds. The process stays, because the cluster may need its vote. */
+async function keepTrying(step) {
+  for (; ; await setTimeout(1000)) {
+    try {
+      await node.ready();
+      return await step();
+    } catch (error) {
+      console.error(error);
+    }
+  }
+}

@@ -1,0 +1,173 @@
+/** The guide "Replicate SQLite": its machine alone, and its servers on real processes. */
+import { copyFile, mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { fileURLToPath } from 'node:url';
+import {
+  cleanUp,
+  eventually,
+  reservePorts,
+  Subprocess,
+  temporaryDirectory,
+  waitFor,
+} from '@synod/testing/internal/processes';
+import { afterEach, expect, it } from 'vitest';
+
+afterEach(cleanUp);
+
+const example = (name: string) => fileURLToPath(new URL(`../examples/sqlite-${name}.js`, import.meta.url));
+const ids = ['n1', 'n2', 'n3'];
+
+interface Booking {
+  readonly number: number;
+  readonly seat: string;
+}
+
+async function createSite() {
+  const cwd = await temporaryDirectory('sqlite');
+  const first = await reservePorts(8);
+  const peerOf = (id: string) => `ws://127.0.0.1:${first + Number(id.slice(1)) - 1}`;
+  const httpOf = (id: string) => first + Number(id.slice(1)) + 3;
+  const run = (name: string, ...args: string[]) =>
+    new Subprocess([process.execPath, example(name), ...args], { cwd, env: { SYNOD_TOKEN: 'x'.repeat(16) } });
+  const peers = ['--peers', ids.map((id) => `${id}=${peerOf(id)}`).join()];
+  const start = (id: string, args = peers) => run('server', id, '--http', String(httpOf(id)), ...args);
+  const url = (id: string) => `http://127.0.0.1:${httpOf(id)}/bookings`;
+  const post = (id: string, seat: string, key: string) =>
+    fetch(`${url(id)}?seat=${seat}&guest=Ann`, { method: 'POST', headers: { 'idempotency-key': key } });
+  /** Books a seat. As a client should, it repeats the request with the same key at the next server. */
+  const book = (seat: string, servers: readonly string[], turn = 0, key = seat) =>
+    eventually(async () => {
+      const response = await post(servers[turn++ % servers.length] ?? '', seat, key);
+      const booking = (await response.json()) as Booking;
+      expect(response.status).toBe(201);
+      return booking;
+    });
+  const list = (id: string) =>
+    eventually(async () => {
+      const response = await fetch(url(id));
+      expect(response.status).toBe(200);
+      return (await response.json()) as Booking[];
+    });
+  const data = (...names: string[]) => join(cwd, 'data', 'sqlite', ...names);
+  return { cwd, data, peerOf, run, start, post, book, list };
+}
+
+it('the servers keep each booking once through kills, a snapshot and a replacement', async () => {
+  const { data, peerOf, start, post, book, list } = await createSite();
+  const servers = new Map(ids.map((id) => [id, start(id)]));
+  const server = (id: string) => servers.get(id) ?? expect.unreachable();
+  const booked: Booking[] = [];
+  let seats = 0;
+  /** Runs a fault while four clients book seats, and then compares all servers with the answers. */
+  const underLoad = async (members: readonly string[], fault: () => Promise<unknown>, padding = '') => {
+    let isOver = false;
+    const goal = booked.length + 10;
+    const clients = [0, 1, 2, 3].map(async () => {
+      while (!isOver) booked.push(await book(String(++seats), members, seats, seats + padding));
+    });
+    await waitFor('bookings', () => booked.length >= goal);
+    await fault().finally(() => (isOver = true));
+    await Promise.all(clients);
+    for (const id of members) expect(await list(id)).toEqual(booked.toSorted((a, b) => a.number - b.number));
+  };
+  const killAndStart = async (killed: readonly string[]) => {
+    await Promise.all(killed.map((id) => server(id).stop()));
+    for (const id of killed) server(id).start();
+    for (const id of killed) await server(id).printed('serves');
+  };
+  const moveAway = async (id: string) => {
+    await mkdir(data('saved'), { recursive: true });
+    for (const name of await readdir(data()))
+      if (name.startsWith(`${id}.db`)) await rename(data(name), data('saved', name));
+  };
+  const hasSnapshot = async (id: string) =>
+    (await readdir(data(id), { recursive: true })).some((name) => name.endsWith('.snapshot'));
+
+  await underLoad(ids, async () => {
+    for (const id of ids) await killAndStart([id]);
+    await killAndStart(ids);
+  });
+  expect(await hasSnapshot('n1')).toBe(false);
+  expect((await post('n2', '1', 'another key')).status).toBe(409);
+
+  // Long keys reach the default size between two snapshots sooner.
+  const snapshotted = () => waitFor('snapshots', async () => (await hasSnapshot('n1')) && hasSnapshot('n2'));
+  await underLoad(ids, snapshotted, '-'.repeat(15_000));
+  await underLoad(ids, () => killAndStart(ids));
+
+  // The directory of n3 is lost. Its file is the only thing left, and must stay whole.
+  await server('n3').stop();
+  await rm(data('n3'), { recursive: true });
+  expect(await start('n3').ended).toMatchObject({ code: 1, stderr: expect.stringContaining('is not empty') });
+  await moveAway('n3');
+  {
+    using db = new DatabaseSync(data('saved', 'n3.db'));
+    expect(db.prepare('SELECT count(*) AS count FROM bookings').get()).toEqual({ count: booked.length });
+  }
+  const members = ['n1', 'n2', 'n4'];
+  await underLoad(members, async () => {
+    servers.set('n4', start('n4', ['--address', peerOf('n4'), '--join', peerOf('n1'), '--replaces', 'n3']));
+    await server('n4').printed('serves');
+  });
+
+  // n4 has a vote now, and a server gets its database back from its own directory.
+  expect(await server('n2').stop('SIGTERM')).toMatchObject({ code: 0 });
+  await underLoad(['n1', 'n4'], () => killAndStart(['n4']));
+  await moveAway('n2');
+  server('n2').start();
+  await underLoad(members, () => server('n2').printed('serves'));
+}, 300_000);
+
+it('an existing database is imported, and is refused without the import', async () => {
+  const { cwd, data, run, start, book, list } = await createSite();
+  {
+    using db = new DatabaseSync(join(cwd, 'old.db'));
+    db.exec(`
+      CREATE TABLE bookings (number INTEGER PRIMARY KEY AUTOINCREMENT, seat TEXT UNIQUE, guest TEXT, at TEXT);
+      INSERT INTO bookings (seat) VALUES ('A1')`);
+  }
+  await run('import', 'old.db').result();
+  await copyFile(join(cwd, 'old.db'), data('n4.db'));
+  expect((await start('n4', []).ended).stderr).toMatch(/is not empty.*createCluster/);
+  await copyFile(join(cwd, 'old.db'), data('n1.db'));
+  for (const id of ids) start(id);
+  await book('A2', ids);
+  for (const id of ids) expect((await list(id)).map(({ seat }) => seat)).toEqual(['A1', 'A2']);
+});
+
+it('the machine rolls back a wrong transaction, and refuses what could make the nodes differ', async () => {
+  const { SqliteMachine } = await import(example('machine'));
+  const file = join(await temporaryDirectory('sqlite'), 'n1.db');
+  const machine = new SqliteMachine(file);
+  const apply = (id: string, ...statements: unknown[][]) => {
+    machine.apply(1, Buffer.from(JSON.stringify({ id, statements })));
+    return machine.resultOf(id);
+  };
+  const create = ['CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, at DEFAULT CURRENT_TIMESTAMP)'];
+  const insert = ['INSERT INTO t (at) VALUES (?) RETURNING id', 'noon'];
+  for (const _start of [1, 2]) {
+    expect(machine.keptState.isEmpty()).toBe(true);
+    expect(apply('a', create, insert)).toEqual({ rows: [{ id: 1 }] });
+    expect(apply('a', insert)).toEqual({ rows: [{ id: 1 }] });
+    expect(machine.keptState.isEmpty()).toBe(false);
+    machine.keptState.clear();
+  }
+  apply('a', create, insert);
+  for (const [wrong, error] of [
+    [['INSERT INTO t DEFAULT VALUES'], /current_timestamp\(\) can differ/],
+    [['INSERT INTO t (at) VALUES (random())'], /random\(\) can differ/],
+    [["SELECT datetime('now')"], /datetime\(\) can differ/],
+    [['INSERT INTO t VALUES (1, 1)'], /UNIQUE/],
+    [['INSERT INTO'], /incomplete/],
+    [['SELECT ?, ?', 1, {}], /cannot be bound/],
+  ] as const)
+    expect(apply(String(wrong), insert, [...wrong]).error).toMatch(error);
+  expect(machine.query('SELECT id FROM t')).toEqual([{ id: 1 }]);
+  expect(() => machine.query('DELETE FROM t')).toThrow(/readonly/);
+  expect(() => new SqliteMachine(file)).toThrow(/locked/);
+  // The limit has the effect of a full disk.
+  machine.query('PRAGMA max_page_count = 10');
+  expect(() => apply('full', ['INSERT INTO t (at) VALUES (zeroblob(1000000))'])).toThrow(/full/);
+  machine.close();
+});
