@@ -75,8 +75,11 @@ describe.each(engineNames.flatMap((engine) => [[engine, 1000] as const, [engine,
       await addTen();
       await nodes.ended(node('n3').close());
       await kill('n3');
+      for (const id of ['n1', 'n2']) await nodes.ended(node(id).close());
       drives.set('n3', copy);
       await start('n3');
+      await nodes.pass(500);
+      await start('n1');
       await expect(nodes.ended(node('n3').failed)).rejects.toMatchObject({ code: 'DATA_LOST' });
       expect(file('n3').total).toBe(20);
     });

@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import type { KeptState } from '@synod/core';
-import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
+import { cleanUp, reserveAddress, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { createCluster, readBackup, recoverQuorum, restore, saveBackup } from '../src/backup.js';
 import type { NodeMachine } from '../src/index.js';
@@ -149,6 +149,19 @@ describe.each(engineNames)('with %s', (engine) => {
     expect(restored.count()).toBe(6);
   });
 
+  it('a node with a leftover file is refused before it joins', async () => {
+    const [first, second] = [await reserveAddress(), await reserveAddress()].map((host) => `ws://${host}`);
+    const token = 'x'.repeat(16);
+    const node = await open(openTable().machine, { address: first, token });
+    await node.ready();
+    const { machine, count, insert } = openTable('leftover.db');
+    insert(7);
+    const joining = open(machine, { id: 'n2', directory: at('n2'), address: second, join: first, token });
+    await expect(joining).rejects.toThrow(/neither a command nor a snapshot/);
+    expect(await node.members.list()).toMatchObject([{ id: 'n1' }]);
+    expect(count()).toBe(7);
+  });
+
   it('a start that fails leaves the file unchanged', async () => {
     const { machine, count } = openTable();
     await run(machine, 3);
@@ -168,8 +181,7 @@ describe.each(engineNames)('with %s', (engine) => {
   ])('a node stops before it applies a command if clear is faulty (%#)', async (clear, message) => {
     const { machine, count } = openTable();
     await run(machine, 3);
-    const failure = open(openTable('rows.db', { clear }).machine).then((node) => node.failed);
-    await expect(failure).rejects.toThrow(message);
+    await expect(run(openTable('rows.db', { clear }).machine, 0)).rejects.toThrow(message);
     expect(count()).toBe(3);
   });
 });
