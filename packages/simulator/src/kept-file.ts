@@ -73,11 +73,12 @@ export class KeptFile implements KeptState {
   }
 
   #replace(index: LogIndex): void {
-    const { lastIndex } = this.#stored;
-    if (this.#isLeftOver && this.#index > lastIndex)
+    const { lastIndex, isDamaged } = this.#stored;
+    // A node cannot know of a loss that its storage does not report. Other rules blame the storage for that.
+    if (this.#isLeftOver && isDamaged && this.#index > lastIndex)
       this.#report(
         'kept state',
-        `a kept state that has reached index ${this.#index} is replaced, although the log ends at ${lastIndex}`,
+        `a kept state that has reached index ${this.#index} is replaced, although the damaged log ends at ${lastIndex}`,
       );
     this.#isLeftOver = false;
     this.#write(index);
