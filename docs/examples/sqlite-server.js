@@ -30,25 +30,27 @@ const node = await openSystemNode({
   token: process.env.SYNOD_TOKEN,
 });
 
-const server = createServer(async (request, response) => {
+const server = createServer((request, response) => void respond(request, response));
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void shutDown());
+
+if (values.replaces) await keepTrying(() => node.members.replace(values.replaces ?? '', id));
+for (const [version, sql] of migrations.entries()) await migrate(version, sql);
+server.listen(Number(values.http), '127.0.0.1', () => console.log(`${id} serves`));
+
+async function shutDown() {
+  if (server.listening) await server[Symbol.asyncDispose](); // waits for the requests, which need the node
+  await node.close();
+  machine.close();
+  process.exit();
+}
+
+async function respond(request, response) {
   const { status, body } = await answer(request).catch((error) => {
     console.error(error);
     return { status: 503, body: { error: 'try again, and repeat a booking with the same Idempotency-Key' } };
   });
   response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
-});
-
-for (const signal of ['SIGINT', 'SIGTERM'])
-  process.once(signal, async () => {
-    await server[Symbol.asyncDispose]().catch(() => {}); // waits for the requests; fails if it never listened
-    await node.close();
-    machine.close();
-    process.exit();
-  });
-
-if (values.replaces) await keepTrying(() => node.members.replace(values.replaces ?? '', id));
-for (const [version, sql] of migrations.entries()) await migrate(version, sql);
-server.listen(Number(values.http), '127.0.0.1', () => console.log(`${id} serves`));
+}
 
 async function answer(request) {
   const url = URL.parse(request.url, 'http://localhost');
