@@ -32,7 +32,7 @@ export {
   readFiles,
   recordingExtension,
 } from './recording/recording-files.js';
-export type { Occurrences } from './signals/occurrences.js';
+export { detailOf, type Occurrences } from './signals/occurrences.js';
 export { formatAmount, formatBytes, formatDuration } from './signals/quantities.js';
 export * from './signals/recent-traffic.js';
 export type { StalledWork } from './signals/stalled-work.js';

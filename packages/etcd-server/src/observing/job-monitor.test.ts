@@ -150,6 +150,15 @@ test.each(['after', 'before'])(
   },
 );
 
+test('names all failing schedules, without what a schema has said about a value', async () => {
+  const { put, sample } = await start();
+  const error = 'the value of "a" is not valid: got hunter2';
+  const recent = [{ scheduledAt: 0, process: 'web1', outcome: 'failed', endedAt: 0, error }];
+  for (const name of ['mail', 'bills'])
+    await put(`synod/schedules/${name}`, recordDueAt(2 * Date.now(), { recent }));
+  await expect.poll(sample, patience).toMatch(/is not valid; the schedule .* is not valid$/);
+});
+
 test('reports the schedules that fail or are overdue, and no others', async () => {
   const { put, sample } = await start();
   const nowMs = Date.now();

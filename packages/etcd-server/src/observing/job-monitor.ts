@@ -2,7 +2,7 @@
  * Detects long waits for locks and overdue or failing schedules, for `synod explain` and the metrics. A lock is a queue
  * of keys ordered by token (the key's create revision). The first `limit` keys hold the lock, and the rest wait.
  */
-import { describeValue, ownCopy, shorten } from '@synod/core/toolkit';
+import { describeValue, ownCopy } from '@synod/core/toolkit';
 import {
   contenderOf,
   isLockKey,
@@ -12,7 +12,7 @@ import {
   scheduleKeys,
 } from '@synod/etcd-client/internal/wire';
 import type { EventKind, MetricValues } from '@synod/telemetry';
-import { formatDuration, type Occurrences } from '@synod/telemetry/internal';
+import { detailOf, formatDuration, type Occurrences } from '@synod/telemetry/internal';
 import { type KeyValue, keysWith, keyText } from '../kv/index.js';
 import { type SeededKey, seededKey } from '../kv/store/large-map.js';
 import type { Backend } from '../services/backend.js';
@@ -305,7 +305,7 @@ function failureOf({ recent, running }: ScheduleRecord, earlier: Failure | undef
   };
 }
 
-/** Any client can write a record, so its texts can have any length and type. */
+/** Prepares each text of a record by itself. Any client can write one, so they can have any length and type. */
 function shown(text: unknown): string {
-  return shorten(String(text), textLengthMax);
+  return detailOf(String(text), textLengthMax);
 }

@@ -21,6 +21,9 @@ const episodesKept = 5;
 const recurringMsMax = 120_000;
 /** Has room for any error of Synod. Of a longer text the middle is left out, because its end may name the client. */
 const detailLengthMax = 2_000;
+/** Matches what `describeValue` says of a string, in the message of an invalid argument. */
+const refusedString =
+  /\b(is|contains) (?:a string of \d+ characters that begins with )?"(?:[^"\\]|\\.){0,800}"(?=: (?:it must|use) )/g;
 
 /** Occurrences by kind and peer. Both must come from a bounded set. Times come from `performance.now()`. */
 export class Occurrences<Kind extends string = HistoryKind> {
@@ -74,10 +77,14 @@ export class Occurrences<Kind extends string = HistoryKind> {
 
 /**
  * Prepares the message of an error for a finding, which is logged and printed to terminals. Removes control characters,
- * because the text can come from a client or a peer, and the complaints of a schema, because they can quote a value.
+ * because the text can come from a client or a peer, and what can quote the application's data: the complaints of a
+ * schema, and a refused argument.
  */
 export function detailOf(message: string, lengthMax: number): string {
-  const text = message.replace(/(the (?:value|input) of .{1,800}? is not valid): .*/s, '$1');
+  const text = message
+    .replace(/(the (?:value|input) of .{1,800}? is not valid): .*/s, '$1')
+    .replaceAll(refusedString, '$1 a string')
+    .replace(/the value is -?\d[\d.e+-]*(?=: it must)/, 'the value is a number');
   return shorten(text.replaceAll(/\p{Cc}+/gu, ' '), lengthMax, lengthMax / 2);
 }
 

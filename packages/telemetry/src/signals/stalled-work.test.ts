@@ -8,7 +8,10 @@ const subjectsOf = (work: StalledWork, nowMs: number) =>
 
 function failingAt(timesMs: readonly number[], subjectOf = (_atMs: number) => 'a/') {
   const work = new StalledWork();
-  for (const atMs of timesMs) work.failed('get', subjectOf(atMs), error, atMs);
+  for (const atMs of timesMs) {
+    work.document(true, atMs);
+    work.failed('get', subjectOf(atMs), error, atMs);
+  }
   return work;
 }
 
@@ -18,6 +21,7 @@ it.each([
   ['a burst', every(10, 1_000), 15_000, false],
   ['calls that have stopped', every(1_000, 20), 29_000, false],
   ['the pause between rare calls', every(60_000, 10), 599_000, true],
+  ['a call that is made once a day', every(86_400_000, 10), 9 * 86_400_000, true],
   ['the pause between bursts', [...every(1, 100), 60_000], 119_000, true],
 ])('judges %s', (_, timesMs, nowMs, isStalled) => {
   expect(subjectsOf(failingAt(timesMs), nowMs)).toEqual(isStalled ? ['"a/"'] : []);
@@ -38,13 +42,49 @@ it('reports an operation whose callers never repeat a subject', () => {
   expect(work.document(true, 20_000)).toMatchObject([{ operation: 'get', subject: undefined }]);
 });
 
-it('keeps a bounded number of subjects, and among them the one that keeps failing', () => {
+it.each([100, 3_000])('reports %i subjects that fail in turn, beside one that works', (count) => {
+  const work = new StalledWork();
+  for (const atMs of every(2_000, 10)) {
+    for (const subject of every(1, count)) work.failed('get', `${subject}/`, error, atMs);
+    work.succeeded('get', 'good/');
+  }
+  expect(subjectsOf(work, 18_000)).toEqual(['"0/"', '"1/"', '"2/"', '"3/"']);
+});
+
+it('keeps a bounded number of subjects, and makes room when their calls have stopped', () => {
+  const work = new StalledWork();
+  const fail = (subject: string, fromMs: number) => {
+    for (const atMs of every(1_000, 20)) work.failed('get', subject, error, fromMs + atMs);
+    work.succeeded('get', 'good/');
+    return subjectsOf(work, fromMs + 20_000);
+  };
+  for (const subject of every(1, 2_000)) work.failed('get', `${subject}/`, error, 0);
+  expect(fail('a/', 0)).toEqual([]);
+  expect(fail('a/', 20_000)).toEqual(['"a/"']);
+});
+
+it('tells long subjects apart', () => {
+  const long = 'a'.repeat(1_000);
+  const work = failingAt(every(1_000, 20), () => `${long}/bad`);
+  work.succeeded('get', `${long}/good`);
+  expect(subjectsOf(work, 20_000)).toHaveLength(1);
+  work.succeeded('get', `${long}/bad`);
+  expect(subjectsOf(work, 20_000)).toEqual([]);
+});
+
+it.each([
+  ['the value is "hunter2": it must be a Uint8Array', 'the value is a string: it must be a Uint8Array'],
+  ['the value is 4711: it must be a string', 'the value is a number: it must be a string'],
+  ['options is "a \\" b": it must be an object', 'options is a string: it must be an object'],
+  [
+    'write contains a string of 900 characters that begins with "hunter2": use keys.putting()',
+    'write contains a string: use keys.putting()',
+  ],
+  ['timeoutMs is -1: it must be positive', 'timeoutMs is -1: it must be positive'],
+])('quotes no data that a call has refused: %s', (message, shown) => {
   const work = failingAt(every(1_000, 20));
-  // The streaks of these subjects would be reported too, if they were kept.
-  const others = every(1, 1_000).map((at) => `${at}`.repeat(at % 2 ? 1 : 201));
-  for (const atMs of every(1_500, 11))
-    for (const subject of ['a/', ...others]) work.failed('get', subject, error, 19_000 + atMs);
-  expect(subjectsOf(work, 34_000)).toEqual(['"a/"']);
+  work.failed('get', 'a/', { code: 'INVALID_ARGUMENT', message }, 20_000);
+  expect(work.document(true, 20_000)[0]?.detail).toContain(`INVALID_ARGUMENT: ${shown}`);
 });
 
 it('shows subjects and messages only to those who may see clients, and never what a schema has said', () => {

@@ -6,7 +6,7 @@
  * address of a client, is chosen by the caller. Each subject is counted by itself, so that a working one does not hide
  * a broken one. All calls of an operation are also counted together, for callers that never repeat a subject.
  */
-import { describeThrown, describeValue } from '@synod/core/toolkit';
+import { describeThrown, describeValue, shorten } from '@synod/core/toolkit';
 import type { Stall } from '../documents/explain-documents.js';
 import { detailOf } from './occurrences.js';
 import { formatDuration, limits } from './quantities.js';
@@ -37,11 +37,15 @@ type Method = (...values: never[]) => Promise<unknown>;
 
 /** Work is stalled after `ms` without progress. A streak also needs `failures`, so that a few bad calls are no fault. */
 const patience = { ms: 15_000, failures: 10 };
-/** A streak is forgotten after this time without a call. */
-const forgetMs = 3_600_000;
 const sampleMs = 1_000;
 /** What is kept: subjects for each operation, and readers, which an application can abandon without ending them. */
-const kept = { subjectsMax: 64, subjectLengthMax: 200, readersMax: 10_000, marksMax: 16 };
+const kept = {
+  subjectsMax: 1_024,
+  subjectLengthMax: 200,
+  messageLengthMax: 2_000,
+  readersMax: 10_000,
+  marksMax: 16,
+};
 /** What a status shows. */
 const shown = { stallsMax: 64, subjectsMax: 4, detailLengthMax: 500 };
 
@@ -50,6 +54,8 @@ export class StalledWork {
   /** By operation and subject. The subject `undefined` stands for all calls of the operation. */
   readonly #streaks = new Map<string, Map<string | undefined, Streak>>();
   readonly #readers = new Set<Reader>();
+  /** When the streaks of an operation were last searched for those that are over. */
+  readonly #sweptAtMs = new Map<string, number>();
 
   /**
    * Makes a call and counts its outcome, which may be a promise.
@@ -100,7 +106,7 @@ export class StalledWork {
   succeeded(operation: string, subject?: string): void {
     const streaks = this.#streaks.get(operation);
     if (streaks === undefined) return;
-    streaks.delete(subject);
+    streaks.delete(keyOf(subject));
     streaks.delete(undefined);
     if (streaks.size === 0) this.#streaks.delete(operation);
   }
@@ -109,14 +115,15 @@ export class StalledWork {
   failed(operation: string, subject: string | undefined, error: unknown, nowMs = performance.now()): void {
     const streaks = this.#streaks.get(operation) ?? new Map<string | undefined, Streak>();
     this.#streaks.set(operation, streaks);
-    const isKept = typeof subject === 'string' && subject.length <= kept.subjectLengthMax;
-    for (const key of isKept ? [undefined, subject] : [undefined]) {
-      const streak = streakOf(streaks, key, nowMs);
+    for (const key of new Set([undefined, keyOf(subject)])) {
+      if (key !== undefined && !streaks.has(key) && !this.#makeRoom(operation, streaks, nowMs)) continue;
+      const streak = streaks.get(key) ?? newStreak(nowMs);
+      streaks.set(key, streak);
       streak.longestPauseMs = Math.max(streak.longestPauseMs, nowMs - streak.lastAtMs);
       streak.lastAtMs = nowMs;
       if (++streak.count < patience.failures) continue;
       streak.code = codeOf(error);
-      streak.message = describeThrown(error);
+      streak.message = shorten(describeThrown(error), kept.messageLengthMax);
     }
   }
 
@@ -141,10 +148,20 @@ export class StalledWork {
       }));
   }
 
+  /**
+   * Returns whether another subject fits. A new one never replaces one that still fails, or else many subjects that
+   * fail in turn would replace each other before any of them is reported.
+   */
+  #makeRoom(operation: string, streaks: Map<string | undefined, Streak>, nowMs: number): boolean {
+    if (streaks.size <= kept.subjectsMax) return true;
+    if (nowMs - (this.#sweptAtMs.get(operation) ?? Number.NEGATIVE_INFINITY) < sampleMs) return false;
+    this.#sweptAtMs.set(operation, nowMs);
+    for (const [subject, streak] of streaks) if (!isCurrent(streak, nowMs)) streaks.delete(subject);
+    return streaks.size <= kept.subjectsMax;
+  }
+
   *#failingCalls(nowMs: number): Iterable<Stall> {
     for (const [operation, streaks] of this.#streaks) {
-      for (const [subject, { lastAtMs }] of streaks) if (nowMs - lastAtMs > forgetMs) streaks.delete(subject);
-      if (streaks.size === 0) this.#streaks.delete(operation);
       const stalled = [...streaks].filter(([, streak]) => isStalled(streak, nowMs));
       for (const [subject, { firstAtMs, count, code, message }] of stalled) {
         if (subject === undefined && stalled.length > 1) continue;
@@ -166,24 +183,15 @@ export class StalledWork {
   }
 }
 
-/** Returns the streak of a subject. A new one may replace another: one that is over, or else the shortest. */
-function streakOf(
-  streaks: Map<string | undefined, Streak>,
-  subject: string | undefined,
-  nowMs: number,
-): Streak {
-  const known = streaks.get(subject);
-  if (known !== undefined) return known;
-  if (streaks.size > kept.subjectsMax) {
-    const weightOf = (streak: Streak) => (isCurrent(streak, nowMs) ? streak.count : 0);
-    const [lightest] = [...streaks].reduce((least, each) =>
-      weightOf(each[1]) < weightOf(least[1]) ? each : least,
-    );
-    streaks.delete(lightest);
-  }
-  const streak = { firstAtMs: nowMs, lastAtMs: nowMs, longestPauseMs: 0, count: 0, code: '', message: '' };
-  streaks.set(subject, streak);
-  return streak;
+/** Returns the name under which a subject is counted. An application without types can pass anything. */
+function keyOf(subject: unknown): string | undefined {
+  return typeof subject === 'string'
+    ? shorten(subject, kept.subjectLengthMax, kept.subjectLengthMax / 2)
+    : undefined;
+}
+
+function newStreak(nowMs: number): Streak {
+  return { firstAtMs: nowMs, lastAtMs: nowMs, longestPauseMs: 0, count: 0, code: '', message: '' };
 }
 
 function isStalled(streak: Streak, nowMs: number): boolean {
