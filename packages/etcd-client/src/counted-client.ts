@@ -7,6 +7,7 @@ import { Connection } from './connection/connection.js';
 import type { ClientOptions } from './connection/settings.js';
 import { EtcdError, hasCode } from './errors.js';
 import type { Changes, Keys } from './keys/keys.js';
+import type { Transaction, Write } from './keys/transaction.js';
 import type { Channel, ClientMonitor, WorkMonitor } from './wire/channel.js';
 
 /** Returns a client that reports to `monitor`. It lists each method, so a new one does not compile without its line. */
@@ -28,12 +29,13 @@ export function createCountedClient(
   return {
     // The cast is safe: the overloads of `keys` differ only in the type of value that `format` produces.
     keys: keys as Client['keys'],
-    txn: (...given) => counter.limited('client.txn', undefined, () => client.txn(...given)),
+    txn: (...given) => counter.limited('client.txn', counter.prefixOf(given[0]), () => client.txn(...given)),
     session: (...given) => counter.call('client.session', undefined, () => client.session(...given)),
-    withLock: (...given) => counter.waiting('client.withLock', given[0], () => client.withLock(...given)),
-    lock: (...given) => counter.waiting('client.lock', given[0], () => client.lock(...given)),
+    withLock: (...given) =>
+      counter.call('client.withLock', given[0], () => client.withLock(...given), isCancelled),
+    lock: (...given) => counter.call('client.lock', given[0], () => client.lock(...given), isCancelled),
     tryLock: (...given) => counter.call('client.tryLock', given[0], () => client.tryLock(...given)),
-    lead: (...given) => counter.waiting('client.lead', given[0], () => client.lead(...given)),
+    lead: (...given) => counter.call('client.lead', given[0], () => client.lead(...given), hasGivenUp),
     leader: (...given) => counter.items('client.leader', given[0], () => client.leader(...given), always),
     schedule: (...given) => counter.call('client.schedule', given[0], () => client.schedule(...given)),
     schedules: {
@@ -64,8 +66,8 @@ function countedKeys<Value>(keys: Keys<Value>, prefix: string, counter: Counter)
     list: (...given) => counter.items('keys.list', prefix, () => keys.list(...given)),
     watch: (...given) => counter.items('keys.watch', prefix, () => keys.watch(...given), outcomeOfChanges),
     unchanged: (...given) => counter.call('keys.unchanged', prefix, () => keys.unchanged(...given)),
-    putting: (...given) => counter.call('keys.putting', prefix, () => keys.putting(...given)),
-    deleting: (...given) => counter.call('keys.deleting', prefix, () => keys.deleting(...given)),
+    putting: (...given) => counter.write('keys.putting', prefix, () => keys.putting(...given)),
+    deleting: (...given) => counter.write('keys.deleting', prefix, () => keys.deleting(...given)),
   };
 }
 
@@ -73,14 +75,34 @@ function countedKeys<Value>(keys: Keys<Value>, prefix: string, counter: Counter)
 class Counter {
   readonly #connection: Connection;
   readonly #work: WorkMonitor;
+  readonly #prefixes = new WeakMap<Write, string>();
 
   constructor(connection: Connection, work: WorkMonitor) {
     this.#connection = connection;
     this.#work = work;
   }
 
-  call<Result>(operation: string, subject: string | undefined, call: () => Result): Result {
-    return this.#work.count(operation, subject, call, isFalseCondition);
+  /** @param isAnswer - Recognizes the errors that are a negative answer, and count as a success. */
+  call<Result>(
+    operation: string,
+    subject: string | undefined,
+    call: () => Result,
+    isAnswer = isFalseCondition,
+  ): Result {
+    return this.#work.count(operation, subject, call, isAnswer);
+  }
+
+  /** Counts a call that prepares a write, and remembers its prefix. */
+  write(operation: string, prefix: string, prepare: () => Write): Write {
+    const write = this.call(operation, prefix, prepare);
+    this.#prefixes.set(write, prefix);
+    return write;
+  }
+
+  /** Returns the prefix of the first write, so that a working transaction does not hide a broken one. */
+  prefixOf(unchecked: Partial<Transaction> | undefined): string | undefined {
+    const first = unchecked?.write?.[0];
+    return first ? this.#prefixes.get(first) : undefined;
   }
 
   /** Counts a call that is refused while too many are open. A flood of refused calls must not each keep a callback. */
@@ -89,16 +111,6 @@ class Counter {
     if (overload === undefined) return this.call(operation, subject, call);
     this.#work.failed(operation, subject, overload);
     return Promise.reject(overload);
-  }
-
-  /** Counts a call that waits for its turn. The store itself reports waiters that keep giving up. */
-  waiting<Value>(operation: string, subject: string, call: () => Promise<Value>): Promise<Value> {
-    return this.#work.count(
-      operation,
-      subject,
-      call,
-      (error) => isFalseCondition(error) || hasGivenUp(error),
-    );
   }
 
   /**
@@ -128,21 +140,28 @@ class Counter {
       else if (!step.done && outcomeOf !== undefined) record(outcomeOf(step.value));
       return step;
     };
+    // Changes the iterator in place, so that a generator keeps its other methods.
+    const counted = <Items extends AsyncIterator<Item>>(items: Items) => {
+      const next = items.next.bind(items);
+      const end = items.return?.bind(items);
+      return Object.assign(items, {
+        next: () => next().then(passed, failed),
+        return: end && ((value?: unknown) => end(value).then(passed)),
+      });
+    };
     try {
       const source = create();
-      return {
-        [Symbol.asyncIterator]() {
-          const items = source[Symbol.asyncIterator]();
-          return {
-            next: () => items.next().then(passed, failed),
-            return: async () => passed((await items.return?.()) ?? { done: true, value: undefined }),
-          };
-        },
-      };
+      return isIterator(source)
+        ? counted(source)
+        : { [Symbol.asyncIterator]: () => counted(source[Symbol.asyncIterator]()) };
     } catch (error) {
       return failed(error);
     }
   }
+}
+
+function isIterator<Item>(items: AsyncIterable<Item>): items is AsyncIterableIterator<Item> {
+  return 'next' in items;
 }
 
 function always(): 'succeeded' {
@@ -161,7 +180,13 @@ function isFalseCondition(error: unknown): boolean {
   return hasCode(error, 'CONDITION_FAILED');
 }
 
-/** An error of the work under a lock has the effect `unknown`. */
+/** A caller that no longer wants a lock has not failed, unlike one whose time is up. */
+function isCancelled(error: unknown): boolean {
+  if (!(error instanceof EtcdError) || error.code !== 'ABORTED') return isFalseCondition(error);
+  return error.effect === 'none' && Object(error.cause).name !== 'TimeoutError';
+}
+
+/** In an election, any wait is normal. An error of the work under a lock has the effect `unknown`. */
 function hasGivenUp(error: unknown): boolean {
   return error instanceof EtcdError && error.effect === 'none' && /^(TIMED_OUT|ABORTED)$/.test(error.code);
 }

@@ -254,3 +254,66 @@ it('names the reader of keys that is behind, until it continues or ends', async 
   skippedMs += 1_000;
   expect(await findingsOf(store)).toBe('');
 });
+
+it('names a transaction that always fails, beside one that works', async () => {
+  const store = await startStore();
+  const { client } = store;
+  const findings = await findingsAfter(store, [
+    () => client.txn({ write: [client.keys('orders/', refusing).putting('a', 1)] }),
+    () => client.txn({ write: [client.keys('prices/').putting('a', 1)] }),
+  ]);
+  expect(findings).toMatch(/client.txn for "orders\/" has failed/);
+  expect(findings).not.toContain('prices');
+});
+
+it('names a lock whose callers give up before the store sees them wait, but no candidate', async () => {
+  const store = await startStore();
+  const signal = AbortSignal.abort(new DOMException('too late', 'TimeoutError'));
+  const findings = await findingsAfter(store, [
+    () => store.client.withLock('restock', never, { signal }),
+    () => store.client.lead('boss', never, { signal }),
+  ]);
+  expect(findings).toMatch(/client.withLock for "restock" has failed/);
+  expect(findings).not.toContain('boss');
+});
+
+it('names the mirrors, and the loops over states, that are behind', async () => {
+  const store = await startStore();
+  const { client } = store;
+  const hanging = { '~standard': { version: 1, vendor: 'test', validate: never } } as never;
+  await using unread = await client.keys('flags/').mirror();
+  await using stuck = await client.keys('limits/', hanging).mirror();
+  await using _held = await client.lock('steady', lasting);
+  const ending = new AbortController();
+  const { signal } = ending;
+  const leaders = ['boss', 'steady'].map((name) => client.leader(name, { signal }));
+  await Promise.all([unread, client.discover('web', { signal }), ...leaders].map(first));
+  expect(await findingsAfter(store, [])).toBe('');
+
+  for (const prefix of ['flags/', 'limits/']) await client.keys(prefix).put('a', 1);
+  await client.keys('web/').put('a', { Addr: 'a' });
+  await using _boss = await client.lock('boss', lasting);
+  // A candidate that waits does not change the leader.
+  void client.lead('steady', never, { ...lasting, signal }).catch(() => {});
+  await expect.poll(() => Array.fromAsync(client.keys('steady/', 'text').list())).toHaveLength(2);
+  const findings = await findingsAfter(store, []);
+  expect(findings.match(/^\S+ for \S+(?=:)/gm)?.sort()).toEqual([
+    'client.discover for "web"',
+    'client.leader for "boss"',
+    'keys.mirror for "flags/"',
+    'keys.mirror for "limits/"',
+  ]);
+  ending.abort();
+  await Promise.all([unread.close(), stuck.close()]);
+  expect(await findingsOf(store)).toBe('');
+});
+
+it('leaves a list the generator that it is without counting', async () => {
+  const keys = (await startStore()).client.keys('users/');
+  await keys.put('bob', 1);
+  const users = (async function* () {
+    yield* keys.list();
+  })();
+  await users.next();
+  await expect(users.throw(new Error('the response is closed'))).rejects.toThrow('the response is closed');
+});

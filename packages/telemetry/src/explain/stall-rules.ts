@@ -1,6 +1,6 @@
 /** Reports the application's work that makes no progress, although the cluster may work. */
 import type { Stall } from '../documents/explain-documents.js';
-import { distinct, formatDuration, formatList } from '../signals/quantities.js';
+import { distinct, formatDuration, formatList, limits } from '../signals/quantities.js';
 import type { ClusterView, Symptom } from './cluster-view.js';
 import { quoteDetail } from './history.js';
 
@@ -13,10 +13,15 @@ const serviceCodes =
  *
  * @param hasCause - Whether a fault of the cluster is known, which then accounts for timeouts and similar errors.
  */
-export function stalledWork({ ports }: ClusterView, hasCause: boolean): readonly Symptom[] {
+export function stalledWork({ ports, history }: ClusterView, hasCause: boolean): readonly Symptom[] {
+  // `LOCK_HELD` says more about callers that give up on a lock, because it names the holder.
+  const isLockHeld = history.some(({ kind, ageMs }) => kind === 'lockHeld' && ageMs < limits.recentMs);
   const stalls = ports
     .flatMap(({ id, traffic: { stalls = [] } }) => stalls.map((stall) => ({ id, ...stall })))
     .filter(({ code = '' }) => !hasCause || !serviceCodes.test(code))
+    .filter(
+      (stall) => !(isLockHeld && hasGivenUp(stall) && /^client\.(withLock|lock)$/.test(stall.operation)),
+    )
     .sort((left, right) => right.ageMs - left.ageMs);
   return [...Map.groupBy(stalls, ({ kind, operation }) => `${kind} ${operation}`).values()].flatMap(
     (alike) => {
@@ -46,7 +51,7 @@ function failing(stall: Stall, where: string) {
     code: 'REQUESTS_FAIL',
     cause: `On ${where}, ${nameOf(stall)} has failed at every call for ${formatDuration(stall.ageMs)}.`,
     effect: 'Its callers get errors.',
-    next: /^(TIMED_OUT|ABORTED)$/.test(stall.code ?? '')
+    next: hasGivenUp(stall)
       ? 'Give these calls a longer time limit, or find out what they wait for.'
       : 'Remove the cause that the error names. If the error is expected, return it as a result instead of throwing it.',
   } as const;
@@ -57,8 +62,12 @@ function behind(stall: Stall, where: string) {
     code: 'WATCH_SLOW',
     cause: `On ${where}, the reader of ${nameOf(stall)} is behind.`,
     effect: 'The application handles these changes late or not at all.',
-    next: 'Find out why the loop that reads them is slow or has stopped.',
+    next: 'Find out why the loop that reads them is slow or has stopped. If it is no longer needed, end it with break or its signal.',
   } as const;
+}
+
+function hasGivenUp({ code }: Stall): boolean {
+  return code === 'TIMED_OUT' || code === 'ABORTED';
 }
 
 function nameOf({ operation, subject }: Stall): string {
