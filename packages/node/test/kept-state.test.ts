@@ -176,7 +176,7 @@ describe.each(engineNames)('with %s', (engine) => {
 
   it.each([
     [() => undefined, /isEmpty\(\) is false after clear\(\)/],
-    [async () => undefined, /clear\(\) returned a promise/],
+    [(): unknown => Promise.resolve(), /clear\(\) returned a promise/],
     [() => expect.fail('locked'), /clear\(\) threw .*locked/],
   ])('a node stops before it applies a command if clear is faulty (%#)', async (clear, message) => {
     const { machine, count } = openTable();
