@@ -21,6 +21,7 @@ const searches = {
   'log shipping': '/guide/tutorial-delivery',
   'balance three servers': '/guide/tutorial-balancer',
   'lock service': '/guide/tutorial',
+  'known limits': '/guide/known-limits',
   windows: '/guide/tools',
   cron: '/guide/cron-jobs',
   'how to run a scheduled task only once': '/guide/cron-jobs',
@@ -57,7 +58,7 @@ const searches = {
 };
 /** Queries whose first hit must be this section. */
 const firstSections = {
-  '/guide/guarantees#rules-for-safe-use': [
+  '/guide/safe-use#rules-for-safe-use': [
     'power cut',
     'power failure',
     'power outage',

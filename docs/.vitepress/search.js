@@ -1,5 +1,5 @@
 // What the site's search finds, and in which order. check-site.mjs tries it with typical queries.
-import { searchWords, sectionWords } from './search-words.js';
+import { searchWords } from './search-words.js';
 
 /** Options of VitePress's local search. Functions in `miniSearch` reach the browser as text, so they use no outer names. */
 export const search = {
@@ -38,8 +38,8 @@ export const search = {
         if (/\/(contributing\/[\w-]+)?#/.test(id)) return 0.5;
         // Many packages have a section "Install", but this one applies to all.
         if (id.endsWith('/getting-started#install-a-package')) return 1.5;
-        // This long section begins with the guarantee on crashes and power cuts.
-        if (id.endsWith('/guarantees#rules-for-safe-use') && /^(power|blackout)$/.test(term)) return 7;
+        // This page begins with the guarantee on crashes and power cuts.
+        if (id.endsWith('/safe-use#rules-for-safe-use') && /^(power|blackout)$/.test(term)) return 7;
         // The start of a page says what it is about. The codes of errors are explained in long tables.
         return titles.length === 0 || /#(errors|findings)$/.test(id) ? 2 : 1;
       },
@@ -52,8 +52,6 @@ function render(source, env, markdown) {
   const guide = /^(?:guide\/)?(.*)\.md$/.exec(env.relativePath)?.[1];
   // The list of guides has only their titles.
   if (guide === 'README' || guide === 'index') return '';
-  return markdown.render(source, env).replace(/<h(\d) id="([^"]+)".*?<\/h\1>/g, (heading, level, id) => {
-    const words = level === '1' ? searchWords[guide] : sectionWords[`${guide}#${id}`];
-    return heading + ` ${words ?? ''} `.repeat(4);
-  });
+  const words = ` ${searchWords[guide] ?? ''} `.repeat(4);
+  return markdown.render(source, env).replace('</h1>', `</h1>${words}`);
 }

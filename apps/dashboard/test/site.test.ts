@@ -190,7 +190,7 @@ it('finds a union by the name of a variant', async () => {
 
 it.for([
   ['production checklist', '/guide/deployment#production-checklist'],
-  ['power outage', '/guide/guarantees#rules-for-safe-use'],
+  ['power outage', '/guide/safe-use#rules-for-safe-use'],
 ])('has the same hits for "%s" in both parts, and Enter opens the first', async ([query = '', first]) => {
   const links = (selector: string) =>
     page.locator(selector).evaluateAll((all) => all.map((each) => each.getAttribute('href')));
