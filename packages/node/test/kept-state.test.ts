@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import type { KeptState } from '@synod/core';
 import { cleanUp, reserveAddress, temporaryDirectory } from '@synod/testing/internal/processes';
-import { afterAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createCluster, readBackup, recoverQuorum, restore, saveBackup } from '../src/backup.js';
 import type { NodeMachine } from '../src/index.js';
 import { openSystemNode, type SystemNodeOptions } from '../src/system.js';
@@ -126,6 +126,29 @@ describe.each(engineNames)('with %s', (engine) => {
     expect(count()).toBe(20);
     await run(recovered.machine, 1);
     expect(recovered.count()).toBe(rows + 1);
+  });
+
+  it('a file with rows from before its declaration is refused', async () => {
+    const { machine, count, insert } = openTable();
+    insert(7);
+    await run({ ...machine, keptState: null }, 3);
+    await expect(open(machine)).rejects.toThrow(/last used without "keptState".*move its files away/);
+    expect(count()).toBe(10);
+    const rebuilt = openTable('new.db');
+    for (const rows of [0, 1]) await run(rebuilt.machine, rows);
+    expect(rebuilt.count()).toBe(4);
+  });
+
+  it('a damaged snapshot is found before its restore begins', async () => {
+    const { machine, count } = openTable();
+    const padded = { ...machine, snapshot: () => [...machine.snapshot(), new Uint8Array(1000)] };
+    await run(padded, 10, { snapshotEntries: 4 });
+    for await (const file of fs.glob(at('n1', 'snapshots', '*', '*.snapshot')))
+      await fs.writeFile(file, (await fs.readFile(file)).fill(255, 500, 501));
+    const restore = vi.fn(machine.restore);
+    await expect(run({ ...machine, restore }, 0)).rejects.toMatchObject({ code: 'STORAGE_CORRUPT' });
+    expect(restore).not.toHaveBeenCalled();
+    expect(count()).toBe(10);
   });
 
   it('a backup is not read or restored into the file of a running node', async () => {

@@ -37,6 +37,9 @@ export interface RebuildPlan {
 /** Mark of a storage with which a machine with kept state has started in the current epoch. */
 const startedMark = 'synod-kept-state';
 
+/** Number of bytes of a snapshot that are checked at a time. */
+const checkBytes = 1024 * 1024;
+
 /** Holds back the entries and snapshots of a node with kept state, until that state may be replaced. */
 export class Rebuild {
   readonly #deps: Dependencies;
@@ -73,7 +76,7 @@ export function planRebuild(
 /**
  * Checks that the storage can rebuild the kept state of a machine. Changes nothing.
  *
- * @throws InvalidArgumentError if it may be unable to.
+ * @throws InvalidArgumentError if it may be unable to, and a SynodError `STORAGE_CORRUPT` if its snapshot is damaged.
  */
 export async function checkKeptState(
   machine: NodeMachine<unknown>,
@@ -92,9 +95,16 @@ export async function checkKeptState(
       'If this node has run before, use its directory. To found a cluster with this state, import it with ' +
         'createCluster of @synod/node/backup. Otherwise move its files away and start again',
     );
+  const isClaimed = storedMark(storage, startedMark) !== undefined;
+  // Only a start with a declared kept state checks that the log begins with an empty machine.
+  if (stored.snapshot === undefined && !isClaimed)
+    throw refusal(
+      'the data directory was last used without "keptState", so its commands may not have written all of that state',
+      'If they have, move its files away and start again. Otherwise import it with createCluster of @synod/node/backup',
+    );
+  await checkSnapshot(storage);
   // A restore, an import and a recovery leave a snapshot without entries. It can be older than the machine's file.
-  const hasStarted = stored.entries.length > 0 || storedMark(storage, startedMark) !== undefined;
-  if (!hasStarted && !(await equalsSnapshot(machine, storage)))
+  if (!isClaimed && stored.entries.length === 0 && !(await equalsSnapshot(machine, storage)))
     throw refusal(
       'it differs from the snapshot in the data directory, which would replace its data',
       'If this is the right directory, move its files away and start again',
@@ -112,6 +122,18 @@ export async function claimKeptState(
 
 function hasCommand({ entries }: RecoveredState): boolean {
   return entries.some(({ kind }) => kind === 'command');
+}
+
+/** Reads the whole snapshot. A restore would find damage only after the machine has begun to replace its state. */
+async function checkSnapshot(storage: NodeStorage): Promise<void> {
+  const reader = await storage.openSnapshot();
+  if (reader === undefined) return;
+  try {
+    for (let offset = 0; offset < reader.bytesTotal; offset += checkBytes)
+      await reader.read(offset, checkBytes);
+  } finally {
+    await reader.close();
+  }
 }
 
 /** Returns whether a snapshot of the machine has the same bytes as the stored one. */
