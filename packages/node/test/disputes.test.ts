@@ -13,11 +13,13 @@ async function startCluster(engine: (typeof engineNames)[number], voters = three
   const nodes = new AddressedNodes(engine);
   const counters = new Map<NodeId, Counter>();
   const counter = (id: NodeId) => counters.get(id) ?? expect.unreachable();
-  const restart = (id: NodeId) => {
+  const restart = (id: NodeId, peers?: readonly NodeId[], total = 0) => {
     nodes.crash(id);
-    counters.set(id, new Counter());
-    const [way, listed] = voters.includes(id) ? (['new', voters] as const) : (['join', ['a']] as const);
-    nodes.launch(id, way, listed, { counter: counter(id), snapshotEntries });
+    counters.set(id, Object.assign(new Counter(), { total }));
+    const options = { counter: counter(id), snapshotEntries };
+    if (peers !== undefined) nodes.launch(id, 'peers', peers, options);
+    else if (voters.includes(id)) nodes.launch(id, 'new', voters, options);
+    else nodes.launch(id, 'join', ['a'], options);
   };
   const read = (id: NodeId) =>
     nodes.ended(nodes.node(id).read(() => counter(id).total)).catch((error) => error.code);
@@ -102,6 +104,45 @@ describe.each(engineNames)('with %s', (engine) => {
     await nodes.eventually(() => nodes.node('d').keepState());
     await nodes.pass(12_000);
     expect([await read('c'), await read('d'), await read('e')]).toEqual(['STATE_DIVERGED', 52, 52]);
+  });
+
+  it.each(['replace', 'peers'])('a new voter with the same fault confirms no state (%s)', async (way) => {
+    const { nodes, restart, read, spoil } = await startCluster(engine, three, 1000);
+    await spoil('b');
+    nodes.crash('c');
+    const peers = way === 'peers' ? ['a', 'b', 'd'] : undefined;
+    if (peers !== undefined) {
+      restart('a', peers);
+      restart('b', peers, 50);
+    }
+    await nodes.pass(2000);
+    restart('d', peers, 50);
+    await nodes.until(() => nodes.isAdmitted('d'));
+    if (peers === undefined) await nodes.ended(nodes.node('a').members.replace('c', 'd'));
+    await nodes.pass(12_000);
+    expect(await nodes.ended(nodes.node('a').members.list())).toMatchObject(
+      ['a', 'b', 'd'].map((id) => ({ id, role: 'voter' })),
+    );
+    expect([await read('a'), await read('b'), await read('d')]).toEqual([
+      2,
+      'STATE_DIVERGED',
+      'STATE_DIVERGED',
+    ]);
+  });
+
+  it('a learner that restarts with another state replaces the only voter only on request', async () => {
+    const { nodes, restart, read } = await startCluster(engine, ['a'], 1000);
+    const { members } = nodes.node('a');
+    restart('d');
+    await nodes.ready('d');
+    restart('d', undefined, 50);
+    await nodes.ready('d');
+    await expect(nodes.ended(members.replace('a', 'd'))).rejects.toThrow('a must remain a voter');
+    expect([await read('a'), await read('d')]).toEqual([1, 'STATE_DIVERGED']);
+    await nodes.ended(members.promote('d'));
+    await nodes.eventually(() => nodes.node('d').keepState());
+    await nodes.ended(nodes.node('d').members.remove('a'));
+    expect(await nodes.write('d')).toBe(52);
   });
 
   it('a new node answers no read that contradicts the voters, and does not stop them', async () => {

@@ -11,11 +11,10 @@ function rolesOf(membership: Membership | undefined): readonly string[] {
 
 describe('planMember and planRemoval', () => {
   it('add a new node as a learner first, and then replace a member in one step', () => {
-    const { first, last, newVoter } = planMember(three, { id: 'n4', address, replaces: 'n3' });
+    const { first, last } = planMember(three, { id: 'n4', address, replaces: 'n3' });
     expect(rolesOf(first)).toEqual(['n1 1 voter', 'n2 2 voter', 'n3 3 voter', 'n4 4 learner']);
     expect(rolesOf(last)).toEqual(['n1 1 voter', 'n2 2 voter', 'n4 4 voter']);
     expect(last.members[2]?.address).toBe('ws://10.0.0.4:8751');
-    expect(newVoter).toBe('n4');
   });
 
   it('change nothing if the request is repeated', () => {

@@ -33,8 +33,6 @@ export interface MemberPlan {
   readonly first?: Membership;
   /** The requested members. */
   readonly last: Membership;
-  /** The node that becomes a voter by this change, if any. */
-  readonly newVoter?: NodeId;
 }
 
 /**
@@ -62,11 +60,7 @@ export function planMember(current: Membership, update: MemberUpdate): MemberPla
   const others = current.members.filter((each) => each.id !== id);
   const first = nextMembership(current, [...others, { ...member, role: known?.role ?? 'learner' }]);
   const staying = others.filter((each) => each.id !== replaces);
-  return {
-    first,
-    last: withVoter(first, [...staying, { ...member, role }]),
-    ...(role === 'voter' && known?.role !== 'voter' ? { newVoter: id } : {}),
-  };
+  return { first, last: withVoter(first, [...staying, { ...member, role }]) };
 }
 
 /**
