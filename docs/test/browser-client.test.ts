@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import {
   CallFailedError,
@@ -22,7 +23,7 @@ afterAll(() => browser?.close());
 
 async function bundleClient(): Promise<string> {
   const contents = "export { createWebSocketClient, typedCalls } from '@synod/transport-ws/client';";
-  const { outputFiles } = await build({
+  const { outputFiles, warnings } = await build({
     stdin: { contents, resolveDir: pathOf('.') },
     bundle: true,
     minify: true,
@@ -30,6 +31,7 @@ async function bundleClient(): Promise<string> {
     target: 'es2022',
     write: false,
   });
+  expect(warnings).toEqual([]);
   return outputFiles[0]?.text ?? '';
 }
 
@@ -66,7 +68,12 @@ async function openClient(test: TestContext, isListed = true) {
     },
     onEvent: (event) => seen.events.push(event),
   });
-  const call = typedCalls<{ double(n: number): number; chunks(): AsyncGenerator<Uint8Array> }>(hub, {
+  const call = typedCalls<{
+    double(n: number): number;
+    chunks(): AsyncGenerator<Uint8Array>;
+    returned(): AsyncIterable<Uint8Array>;
+    delegated(): AsyncIterable<Uint8Array>;
+  }>(hub, {
     echo: (value: unknown, { from }: ClientCall) => ({ from, value }),
     fail() {
       throw new CallFailedError({ code: 'EXIT', message: 'it failed', data: { exitCode: 3 } });
@@ -93,6 +100,8 @@ async function openClient(test: TestContext, isListed = true) {
     globalThis.client = createWebSocketClient({ url: '/calls', onEvent: ({ type }) => events.push(type) });
     globalThis.call = typedCalls(client, {
       double: (n) => 2 * n,
+      returned: () => file.stream(),
+      async *delegated() { yield* file.stream(); },
       async *chunks() { for (let left = 40; left > 0; left--) yield new Uint8Array(200_000); },
     });
     void client.start();`);
@@ -135,6 +144,22 @@ it('the server calls a page, and reads its stream', async (test) => {
   for await (const chunk of call.stream(tab, 'chunks')) bytes += chunk.length;
   expect(bytes).toBe(8_000_000);
 });
+
+it.for(['returned', 'delegated'] as const)(
+  'a page uploads a file whose stream is %s',
+  async (method, test) => {
+    const { hub, call, run } = await openClient(test);
+    await run("globalThis.file = new File([new Uint8Array(24e6)], 'video.mp4'); await client.start();");
+    const [tab = ''] = hub.connectionsOf('ada');
+    let bytes = 0;
+    for await (const chunk of call.stream(tab, method)) {
+      // Chromium's chunks have their largest size if it can read ahead.
+      if (bytes === 0) await sleep(300);
+      bytes += chunk.length;
+    }
+    expect(bytes).toBe(24e6);
+  },
+);
 
 it('a page reconnects, and its next call waits for that', async (test) => {
   const { hub, run } = await openClient(test);

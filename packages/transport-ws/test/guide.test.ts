@@ -15,7 +15,7 @@ it('the guide lists every limit with its default', () => {
 });
 
 it('the guide to clients lists the limits of server and client with their defaults', () => {
-  const guide = readFileSync(new URL('../../../docs/guide/transport-clients.md', import.meta.url), 'utf8');
+  const guide = readFileSync(new URL('../../../docs/guide/transport-server.md', import.meta.url), 'utf8');
   const rows = [...guide.matchAll(/^\| `(\w+)` \| (\d+) \| (\d*) ?\|/gm)].filter(
     ([, name]) => name !== 'heartbeatMs',
   );

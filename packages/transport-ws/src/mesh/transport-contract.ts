@@ -151,7 +151,7 @@ export interface WebSocketTransport extends Transport {
    * Waits up to `drainMs` for open calls and for the delivery of queued messages and answers. Then stops listening and
    * closes all connections, which fails the calls that are still open. Resolves when no callback will be called any
    * more. Calling `close` again waits for the same shutdown, which a `drainMs` can shorten. A handler must not
-   * await `close`, which waits for that handler's call.
+   * await `close`, which waits for that handler's call. Meanwhile, only the handlers of open calls can make new calls.
    *
    * @returns What could not be delivered in time.
    * @throws InvalidArgumentError (as a rejection) when `drainMs` is invalid. Nothing is closed then.
