@@ -11,7 +11,7 @@ const migrations = [
 ];
 
 const text = { type: /** @type {const} */ ('string') };
-const options = { http: text, peers: text, address: text, join: text, replaces: text };
+const options = { http: text, peers: text, address: text, join: text, replaces: text, backups: text };
 const { values, positionals } = parseArgs({ options, allowPositionals: true });
 const [id = 'n1'] = positionals;
 
@@ -27,6 +27,7 @@ const node = await openSystemNode({
     : undefined,
   address: values.address,
   join: values.join,
+  backupDirectory: values.backups,
   token: process.env.SYNOD_TOKEN,
 });
 

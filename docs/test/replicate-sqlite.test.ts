@@ -25,13 +25,13 @@ interface Booking {
 
 async function createSite() {
   const cwd = await temporaryDirectory('sqlite');
-  const first = await reservePorts(8);
+  const first = await reservePorts(10);
   const peerOf = (id: string) => `ws://127.0.0.1:${first + Number(id.slice(1)) - 1}`;
-  const httpOf = (id: string) => first + Number(id.slice(1)) + 3;
+  const httpOf = (id: string) => first + Number(id.slice(1)) + 4;
   const run = (name: string, ...args: string[]) =>
     new Subprocess([process.execPath, example(name), ...args], { cwd, env: { SYNOD_TOKEN: 'x'.repeat(16) } });
-  const peers = ['--peers', ids.map((id) => `${id}=${peerOf(id)}`).join()];
-  const start = (id: string, args = peers) => run('server', id, '--http', String(httpOf(id)), ...args);
+  const peers = (members = ids) => ['--peers', members.map((id) => `${id}=${peerOf(id)}`).join()];
+  const start = (id: string, args = peers()) => run('server', id, '--http', String(httpOf(id)), ...args);
   const url = (id: string) => `http://127.0.0.1:${httpOf(id)}/bookings`;
   const post = (id: string, seat: string, key: string) =>
     fetch(`${url(id)}?seat=${seat}&guest=Ann`, { method: 'POST', headers: { 'idempotency-key': key } });
@@ -50,11 +50,16 @@ async function createSite() {
       return (await response.json()) as Booking[];
     });
   const data = (...names: string[]) => join(cwd, 'data', 'sqlite', ...names);
-  return { cwd, data, peerOf, run, start, post, book, list };
+  const moveAway = async (id: string) => {
+    await mkdir(data('saved'), { recursive: true });
+    for (const name of await readdir(data()))
+      if (name.startsWith(`${id}.db`)) await rename(data(name), data('saved', name));
+  };
+  return { cwd, data, peerOf, peers, run, start, post, book, list, moveAway };
 }
 
 it('the servers keep each booking once through kills, a snapshot and a replacement', async () => {
-  const { data, peerOf, start, post, book, list } = await createSite();
+  const { data, peerOf, start, post, book, list, moveAway } = await createSite();
   const servers = new Map(ids.map((id) => [id, start(id)]));
   const server = (id: string) => servers.get(id) ?? expect.unreachable();
   const booked: Booking[] = [];
@@ -75,11 +80,6 @@ it('the servers keep each booking once through kills, a snapshot and a replaceme
     await Promise.all(killed.map((id) => server(id).stop()));
     for (const id of killed) server(id).start();
     for (const id of killed) await server(id).printed('serves');
-  };
-  const moveAway = async (id: string) => {
-    await mkdir(data('saved'), { recursive: true });
-    for (const name of await readdir(data()))
-      if (name.startsWith(`${id}.db`)) await rename(data(name), data('saved', name));
   };
   const hasSnapshot = async (id: string) =>
     (await readdir(data(id), { recursive: true })).some((name) => name.endsWith('.snapshot'));
@@ -127,6 +127,7 @@ it('an existing database is imported, and is refused without the import', async 
       CREATE TABLE bookings (number INTEGER PRIMARY KEY AUTOINCREMENT, seat TEXT UNIQUE, guest TEXT, at TEXT);
       INSERT INTO bookings (seat) VALUES ('A1')`);
   }
+  expect((await run('import', 'mistyped.db').ended).stderr).toContain('ENOENT');
   await run('import', 'old.db').result();
   await copyFile(join(cwd, 'old.db'), data('n4.db'));
   expect((await start('n4', []).ended).stderr).toMatch(/is not empty.*createCluster/);
@@ -135,6 +136,42 @@ it('an existing database is imported, and is refused without the import', async 
   await book('A2', ids);
   for (const id of ids) expect((await list(id)).map(({ seat }) => seat)).toEqual(['A1', 'A2']);
 });
+
+it('a backup is restored, and one server recovers from the loss of the other two', async () => {
+  const { cwd, data, peers, run, start, book, list, moveAway } = await createSite();
+  const seatsAt = async (id: string) => (await list(id)).map(({ seat }) => seat);
+  const kill = (servers: readonly Subprocess[]) => Promise.all(servers.map((server) => server.stop()));
+
+  const original = [start('n1'), start('n2')];
+  const withoutBackups = start('n3');
+  await book('A1', ids);
+  await withoutBackups.stop();
+  original.push(start('n3', [...peers(), '--backups', 'backups']));
+  const backup = await eventually(async () => {
+    const names = await readdir(join(cwd, 'backups'));
+    return names.find((name) => name.endsWith('.backup')) ?? expect.unreachable();
+  });
+  await book('after the backup', ids);
+  await kill(original);
+
+  await run('restore', join('backups', backup), ...ids).result();
+  for (const id of ids) {
+    await moveAway(id);
+    await rename(data(id), data('saved', id));
+    await rename(join(cwd, 'restored', id), data(id));
+  }
+  const restored = ids.map((id) => start(id));
+  await book('A2', ids);
+  for (const id of ids) expect(await seatsAt(id)).toEqual(['A1', 'A2']);
+  await kill(restored);
+
+  await moveAway('n1');
+  await run('recover', 'n1').result();
+  const members = ['n1', 'n4', 'n5'];
+  for (const id of members) start(id, peers(members));
+  await book('A3', members);
+  for (const id of members) expect(await seatsAt(id)).toEqual(['A1', 'A2', 'A3']);
+}, 120_000);
 
 it('the machine rolls back a wrong transaction, and refuses what could make the nodes differ', async () => {
   const { SqliteMachine } = await import(example('machine'));
