@@ -3,7 +3,6 @@
 
 import {
   type FileSystem,
-  type Incarnation,
   logStart,
   type RecoveredState,
   type SnapshotMeta,
@@ -33,6 +32,8 @@ export interface WalContents {
   readonly damage: string | undefined;
   /** Durable notes that the node has recorded about its data, by name, such as `lost` or `diverged`. */
   readonly marks: ReadonlyMap<string, string>;
+  /** Number of durable writes, as in `NodeStorage.writeCount`. Absent if only a part of the log could be read. */
+  readonly writeCount?: number;
   /** The durable state, as an engine would recover it. */
   readonly state: RecoveredState;
   /**
@@ -60,7 +61,7 @@ export async function readWal(fileSystem: FileSystem): Promise<WalContents> {
   parseObject(fileSystem, 'fileSystem');
   const identity = await requireIdentity(fileSystem);
   const { newest } = await recoverSnapshots(fileSystem);
-  return await contentsOf(fileSystem, identity, await readLog(fileSystem, identity.own, newest), newest);
+  return await readContents(fileSystem, identity, newest);
 }
 
 /**
@@ -74,12 +75,7 @@ export async function readSalvageableWal(fileSystem: FileSystem): Promise<WalCon
   const identity = await requireIdentity(fileSystem);
   const snapshot = await newestIntactSnapshot(fileSystem);
   try {
-    return await contentsOf(
-      fileSystem,
-      identity,
-      await readLog(fileSystem, identity.own, snapshot),
-      snapshot,
-    );
+    return await readContents(fileSystem, identity, snapshot);
   } catch (error) {
     if (!(error instanceof StorageCorruptError)) throw error;
     const prefix = await recoverPrefix(fileSystem, identity.own, snapshot?.index ?? 0);
@@ -100,15 +96,16 @@ async function newestIntactSnapshot(fileSystem: FileSystem): Promise<SnapshotMet
   return undefined;
 }
 
-async function readLog(
+async function readContents(
   fileSystem: FileSystem,
-  own: Incarnation,
+  identity: InspectedIdentity,
   snapshot: SnapshotMeta | undefined,
-): Promise<RecoveredState> {
-  await checkLogExists(fileSystem, own);
-  const log = await recoverLog(fileSystem, own);
+): Promise<WalContents> {
+  await checkLogExists(fileSystem, identity.own);
+  const log = await recoverLog(fileSystem, identity.own);
   checkCovered(log.locations.discarded, snapshot);
-  return log.entries.recover();
+  const contents = await contentsOf(fileSystem, identity, log.entries.recover(), snapshot);
+  return { ...contents, writeCount: log.nextBatch - 1 };
 }
 
 async function contentsOf(
