@@ -18,7 +18,7 @@ export function replaceClocks(globals: Globals, world: World): void {
   deriveUserTiming(globals);
   // Report that the process uses no CPU time.
   for (const owner of [performance, hooks])
-    globals.replace(owner, 'eventLoopUtilization', () => ({ active: 0 }));
+    globals.replace(owner, 'eventLoopUtilization', () => ({ idle: 0, active: 0, utilization: 0 }));
   for (const name of ['cpuUsage', 'threadCpuUsage'])
     globals.replace(process, name, () => ({ user: 0, system: 0 }));
   globals.replace(process, 'resourceUsage', () => ({ userCPUTime: 0, systemCPUTime: 0, majorPageFault: 0 }));
@@ -32,6 +32,7 @@ function deriveTimeOfDay(globals: Globals): void {
     apply: () => new Date().toString(),
   });
   globals.define(globalThis, 'Date', { value, writable: true });
+  globals.define(Date.prototype, 'constructor', { value, writable: true });
   const { prototype } = Intl.DateTimeFormat;
   const original: Intl.DateTimeFormat = Object.create(null, Object.getOwnPropertyDescriptors(prototype));
   globals.define(prototype, 'format', {

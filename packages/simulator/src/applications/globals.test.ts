@@ -40,6 +40,11 @@ it('shows one time of day through Date, Temporal and Intl', async () => {
   expect(Math.abs(Temporal.Now.instant().epochMilliseconds - Date.now())).toBeLessThan(60_000);
 });
 
+it('gives a date the simulated class as its constructor, until the run ends', async () => {
+  expect(await simulated(async () => new Date(0).constructor === Date)).toBe(true);
+  expect(new Date(0).constructor).toBe(Date);
+});
+
 it('measures virtual time with every monotonic clock', async () => {
   const durationsMs = await simulated(async () => {
     const clocks = [
@@ -72,6 +77,7 @@ it('draws every random value from the seed', async () => {
     globalThis.crypto.randomUUID(),
     crypto.randomInt(2 ** 40),
     crypto.randomBytes(8),
+    crypto.pseudoRandomBytes(8),
     crypto.randomFillSync(new Uint32Array(2)),
     crypto.getRandomValues(new Uint8Array(8)),
     await new Promise((resolve) => crypto.randomBytes(8, (_, value) => resolve(value))),

@@ -8,7 +8,8 @@ type Target = ArrayBufferLike | (ArrayBufferView & { readonly BYTES_PER_ELEMENT?
 /** Replaces all random functions for the processes of one run. */
 export function replaceRandomness(globals: Globals): void {
   globals.replace(Math, 'random', ({ random }) => random.float());
-  globals.replace(crypto, 'randomBytes', withCallback(bytes));
+  for (const name of ['randomBytes', 'pseudoRandomBytes', 'prng', 'rng'])
+    globals.replace(crypto, name, withCallback(bytes));
   globals.replace(crypto, 'randomInt', withCallback(integer));
   globals.replace(crypto, 'randomFill', withCallback(fill));
   globals.replace(crypto, 'randomFillSync', fill);
