@@ -32,6 +32,21 @@ it('keeps an error in any enumerable property', () => {
   expect(Reflect.get(copy, 'original').code).toBe('TAKEN');
 });
 
+it('keeps a cause that is an object with an error in it', () => {
+  const copy = copyOf(new Error('no trip', { cause: { step: 2, error: taken } }));
+  expect({ ...Object(copy.cause) }).toMatchObject({ step: 2, error: { code: 'TAKEN' } });
+});
+
+it('gives up on causes that are too large, and leaves no empty error at the end', () => {
+  let reads = 0;
+  const get = () => `${reads++}`.padEnd(70_000);
+  const large = Object.defineProperty(new Error('large'), 'body', { enumerable: true, get });
+  copyOf(new AggregateError(Array(2000).fill(large)));
+  expect(reads).toBeLessThan(100);
+  const { errors } = copyOf(new AggregateError(Array(3000).fill(new Error('x')))) as AggregateError;
+  expect(errors.at(-1)).toMatchObject({ name: 'Error', message: 'x' });
+});
+
 it('ends a cycle of causes, and skips one that cannot be inspected', () => {
   const first = new Error('first');
   first.cause = new Error('second', { cause: first });

@@ -1,6 +1,6 @@
 /** Copies what a handler has thrown to plain data, with its causes, and makes errors of that data again. */
 import { CopyBudget } from '../state/copy-budget.js';
-import { copyPlain, plainSize } from '../state/plain-data.js';
+import { copyPlain, isPlainPrototype, plainSize } from '../state/plain-data.js';
 
 /** What was thrown, as plain data. It is stored in the log and in snapshots. */
 export type Thrown = Copy & {
@@ -13,7 +13,7 @@ type Copy = { readonly error: Readonly<Record<string, unknown>> } | { readonly v
 
 /** A value that an error refers to, such as its `cause`, or an element of its `errors`. */
 type Cause = Copy & {
-  /** The error or array that has this value: 0 for what was thrown, and otherwise a position in `causes`, from 1. */
+  /** The error, array or object that has this value: 0 for what was thrown, and otherwise a position in `causes`, from 1. */
   readonly holder: number;
   /** The name of the property. */
   readonly name: string;
@@ -27,6 +27,10 @@ const bugs = [TypeError, ReferenceError, RangeError, SyntaxError];
 const causeNames = ['cause', 'errors', 'error', 'suppressed'];
 /** The depth of a cause's copy, below that of the thrown value's copy. */
 const causeDepth = 2;
+/** What a property that is left out takes of the room for causes. This limits the time for copies that are discarded. */
+const omissionBytes = 1024;
+/** No more elements of an array than this fit in the room for causes. */
+const membersMax = 4096;
 
 /** Copies a thrown value. Properties that are too large or not plain data are left out. */
 export function copyThrown(thrown: unknown): Thrown {
@@ -40,7 +44,7 @@ export function restoreThrown(stored: Thrown): unknown {
   const { causes = [], ...thrown } = copyPlain(stored, 'the error', -1) as Thrown;
   const values = [thrown, ...causes].map(restore);
   for (const [at, { holder, name }] of causes.entries())
-    define(Object(values[holder]), name, values[at + 1], Array.isArray(values[holder]));
+    define(Object(values[holder]), name, values[at + 1], !isError(values[holder]));
   return values[0];
 }
 
@@ -48,9 +52,9 @@ function causesOf(thrown: Error): Cause[] {
   const causes: Cause[] = [];
   let bytesLeft = propertyBytesMax;
   const fits = (bytes: number) => {
-    if (bytes > bytesLeft) return false;
-    bytesLeft -= bytes;
-    return true;
+    const hasRoom = bytes <= bytesLeft;
+    bytesLeft -= hasRoom ? bytes : omissionBytes;
+    return hasRoom;
   };
   const holders = [{ holder: 0, owner: thrown as object, path: [thrown] as unknown[] }];
   try {
@@ -58,9 +62,11 @@ function causesOf(thrown: Error): Cause[] {
       for (const [name, value] of referencesOf(owner)) {
         if (path.includes(value)) continue;
         if (!fits(plainSize({ holder, name, error: {} }))) return causes;
-        const isList = !Array.isArray(owner) && isErrorList(value);
-        causes.push({ holder, name, ...copyOf(isList ? [] : value, causeDepth, fits) });
-        if (isList || isError(value))
+        const isGroup = holdsErrors(value);
+        const copy = copyOf(isGroup ? (Array.isArray(value) ? [] : {}) : value, causeDepth, fits);
+        if (bytesLeft < 0) return causes;
+        causes.push({ holder, name, ...copy });
+        if (isGroup || isError(value))
           holders.push({ holder: causes.length, owner: value, path: [...path, value] });
       }
   } catch {
@@ -69,16 +75,16 @@ function causesOf(thrown: Error): Cause[] {
   return causes;
 }
 
-/** Yields the elements of an array, or the properties of an error that the copy of its own data would lack. */
+/** Yields the members of an array or a plain object, or the properties of an error that the copy of its own data would lack. */
 function* referencesOf(owner: object): Generator<[name: string, value: unknown]> {
   if (Array.isArray(owner)) for (const [at, value] of owner.entries()) yield [String(at), value];
   else
     for (const [name, { value, enumerable }] of Object.entries(Object.getOwnPropertyDescriptors(owner)))
-      if (enumerable ? isError(value) || isErrorList(value) : causeNames.includes(name))
+      if (enumerable ? !isError(owner) || isError(value) || holdsErrors(value) : causeNames.includes(name))
         yield [name.toWellFormed(), value];
 }
 
-/** @param fits - Returns whether there is room for a property of this size. */
+/** @param fits - Returns whether there is room for a property of this size, which is infinite if it has no copy. */
 function copyOf(thrown: unknown, depth: number, fits: (bytes: number) => boolean): Copy {
   const copy = (read: () => unknown): unknown => {
     try {
@@ -86,6 +92,7 @@ function copyOf(thrown: unknown, depth: number, fits: (bytes: number) => boolean
       const made = copyPlain(read(), 'the error', depth, new CopyBudget('the error', 64 * propertyBytesMax));
       return fits(plainSize(made)) ? made : undefined;
     } catch {
+      fits(Number.POSITIVE_INFINITY);
       return undefined;
     }
   };
@@ -114,8 +121,11 @@ function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 }
 
-function isErrorList(value: unknown): value is unknown[] {
-  return Array.isArray(value) && value.some(isError);
+/** Whether a value is an array or a plain object that holds an error, such as `{ step, error }`. */
+function holdsErrors(value: unknown): value is object {
+  if (typeof value !== 'object' || value === null) return false;
+  if (Array.isArray(value)) return value.slice(0, membersMax).some(isError);
+  return isPlainPrototype(Object.getPrototypeOf(value)) && Object.values(value).some(isError);
 }
 
 /** A message is only displayed, so it is kept even if it quotes half of a surrogate pair. */
