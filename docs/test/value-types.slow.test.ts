@@ -43,6 +43,8 @@ const kinds: Kind[] = [
   ['Uint8Array', 'Buffer.of(1)', 'run', 'ok', 'run'],
   ['Float16Array', 'Float16Array.of(1)', 'type', 'ok', 'run'],
   ['ArrayBuffer', 'new ArrayBuffer(1)', 'type', 'ok', 'run'],
+  ['[unknown, URL]', "[1, new URL('a:b')]", 'type', 'type', '[unknown, string]'],
+  ['Loose<URL>', "{ at: new URL('a:b') }", 'type', 'type', 'Loose<string>'],
   ['RegExp', '/a/', 'type', 'type', 'run'],
   ['URL', "new URL('a:b')", 'type', 'type', 'string'],
   ['Error', "new Error('no')", 'run', 'run', 'run'],
@@ -115,10 +117,17 @@ const cached = async <T>(value: T): Promise<T | undefined> => {
   entry?.value.due satisfies string | undefined;
   return entry?.value.value;
 };
+const reminders = store.client.keys<{ due: Date }>('');
+// @ts-expect-error
+await reminders.update('a', (old) => (old && old.due < new Date() ? old : { due: new Date() }));
+const issuesOf = (remote: TypedClientCall<{ check(): z.core.$ZodIssue[] }>) => remote('check');
+machine({ initial: {}, commands: { check: (_, text: string) => z.email().safeParse(text).error?.issues } });
+const tagged = machine({ initial: {}, schemas: { tag: z.array(z.enum(['a'])) }, commands: { tag(_, tags: readonly string[]) {} } });
+const tag = (tags: readonly string[]) => play(tagged).commands.tag(tags);
 const orDate = <T>(value: T) => store.client.keys<T | Date>('').put('a', value);
 const fetchFrom = async <T>(remote: TypedClientCall<{ get(): { value: T } }>): Promise<T> => (await remote('get')).value;
 const topicsOf = <T>(state: T) => createTopics<T, T[]>({ load: () => ({ version: 0, state }) });
-machine({ initial: {} as { format?(): string; label?: { toString(): string } }, commands: {} });
+machine({ initial: {} as { format?(): string; label?: { toString(): string }; any: Object }, commands: {} });
 const inferred: Keys<{ a: number }> = store.client.keys('');
 // @ts-expect-error
 const annotated: Keys<{ due: Date }> = store.client.keys('');
@@ -151,6 +160,7 @@ import { z } from 'zod';
 type Same<A, B> = [A, B] extends [B, A] ? true : false;
 type Id = string & { readonly brand: unique symbol };
 type Json = string | number | null | Json[] | { [name: string]: Json };
+interface Loose<At> { at: At; [name: string]: unknown }
 interface Tree { at: Date; children: Tree[] }
 interface StoredTree { at: string; children: StoredTree[] }
 class Point { x = 1; }
@@ -215,6 +225,7 @@ it('the compiler refuses exactly the types that are provably wrong', async () =>
     ([message, line]) => pairs[Number(line) - start.length - 1]?.name ?? message,
   );
   const wrong = pairs.filter(({ fate }) => fate === 'type').map(({ name }) => name);
+  expect(stdout).not.toMatch(/Expected \d arguments/);
   expect([...new Set(refused).symmetricDifference(new Set(wrong))]).toEqual([]);
 });
 

@@ -21,6 +21,11 @@ export type Scalar = string | number | bigint | boolean | null | undefined;
 /** For each number of levels that remain to be searched, the next lower one. The limit ends recursive types. */
 export type LevelsBelow = [never, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9];
 
+/** The names of the fields that `Value` declares beside an index signature, where `keyof Value` is only `string`. */
+export type HiddenNames<Value> = string extends keyof Value
+  ? keyof { [Name in keyof Value as string extends Name ? never : Name]: unknown } & keyof Value
+  : never;
+
 /** What a format can hold besides scalars, plain objects, arrays, `Map` and `Set`. */
 export interface ValueRules {
   /** The classes that it holds. */
@@ -31,28 +36,38 @@ export interface ValueRules {
   readonly refusedKeys: unknown;
 }
 
-/** The types in `Value` that a format cannot hold: functions, symbols and objects with methods. Ten levels are searched. */
-export type Unfit<Value, Rules extends ValueRules, Levels extends number = 10> = Value extends Scalar
+/**
+ * The types in `Value` that a format cannot hold: functions, symbols and objects with methods. Ten levels are searched.
+ * A symbol passes in a union with `string`, because libraries type names as `PropertyKey`, as in the issues of a schema.
+ */
+export type Unfit<
+  Value,
+  Rules extends ValueRules,
+  Levels extends number = 10,
+  Union = Value,
+> = Value extends Scalar
   ? never
   : unknown extends Value
     ? never
     : Value extends Rules['allowed']
       ? Extract<Value, Rules['refused']>
       : Value extends symbol | AnyFunction
-        ? Value
+        ? Exclude<Value, string extends Union ? symbol : never>
         : Levels extends 0
           ? never
           : UnfitMembers<Value, Rules, LevelsBelow[Levels]>;
 
-type AnyFunction = ((...input: never) => unknown) | (abstract new (...input: never) => unknown);
+type AnyFunction = typeof Function.prototype;
 
 type UnfitMembers<Value, Rules extends ValueRules, Levels extends number> = Value extends readonly unknown[]
-  ? Unfit<Value[number], Rules, Levels>
+  ? { [At in keyof Value]-?: Unfit<Value[At], Rules, Levels> }[number]
   : Value extends ReadonlyMap<infer Key, infer Member>
     ? UnfitKey<Key, Rules, Levels> | Unfit<Member, Rules, Levels>
     : Value extends ReadonlySet<infer Key>
       ? UnfitKey<Key, Rules, Levels>
-      : UnfitField<Value, Exclude<keyof Value, symbol>, Rules, Levels>;
+      :
+          | UnfitField<Value, Exclude<keyof Value, symbol>, Rules, Levels>
+          | UnfitField<Value, Exclude<HiddenNames<Value>, symbol>, Rules, Levels>;
 
 type UnfitKey<Key, Rules extends ValueRules, Levels extends number> = unknown extends Key
   ? never

@@ -1,5 +1,5 @@
 /** The types of values that are stored as JSON without a schema. A write calls `toJSON`, and no read undoes that. */
-import type { IfAny, LevelsBelow, Scalar } from '@synod/core/toolkit';
+import type { HiddenNames, IfAny, LevelsBelow, Scalar } from '@synod/core/toolkit';
 
 /** An object that is stored as the result of its own conversion. */
 export interface HasToJson<Json> {
@@ -17,10 +17,15 @@ export type WithToJson<Value, Levels extends number = 10> = Value extends Scalar
       : Levels extends 0
         ? never
         : Value extends readonly unknown[]
-          ? WithToJson<Value[number], LevelsBelow[Levels]>
-          : {
-              [Name in keyof Value]-?: WithToJson<Value[Name], LevelsBelow[Levels]>;
-            }[keyof Value];
+          ? { [At in keyof Value]-?: WithToJson<Value[At], LevelsBelow[Levels]> }[number]
+          :
+              | FieldsWithToJson<Value, keyof Value, LevelsBelow[Levels]>
+              | FieldsWithToJson<Value, HiddenNames<Value>, LevelsBelow[Levels]>;
+
+/** Applies {@link WithToJson} to each of the named fields. */
+export type FieldsWithToJson<Value, Name extends keyof Value, Levels extends number> = Name extends unknown
+  ? WithToJson<Value[Name], Levels>
+  : never;
 
 /**
  * The type of a `Value` that was stored as JSON: each part with a method `toJSON` has become the result of that method.

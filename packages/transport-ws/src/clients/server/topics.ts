@@ -7,7 +7,6 @@ import { InvalidArgumentError } from '@synod/core';
 import {
   checkSignal,
   describeThrown,
-  type IfAny,
   parseFunction,
   parseInteger,
   parseKnown,
@@ -15,7 +14,7 @@ import {
   timerDelayMsMax,
 } from '@synod/core/toolkit';
 import type { ClientCall } from '../../calls/call-handler.js';
-import type { Unsendable, Update } from '../../calls/call-types.js';
+import type { SendableOnly, Update } from '../../calls/call-types.js';
 import { encodeValue } from '../../calls/call-values.js';
 import { parseVersion, Topic } from './topic.js';
 import { TopicHistory } from './topic-history.js';
@@ -104,12 +103,7 @@ export interface Topics<State, Change> {
  * ```
  */
 export function createTopics<State, Change = never>(
-  // Only a check of the types. In this place, it leaves their inference alone.
-  this: IfAny<
-    Unsendable<State> | Unsendable<Change>,
-    { 'cannot be sent': Unsendable<State> | Unsendable<Change> },
-    unknown
-  >,
+  this: SendableOnly<State> & SendableOnly<Change>,
   options: TopicsOptions<State>,
 ): Topics<State, Change> {
   const {
