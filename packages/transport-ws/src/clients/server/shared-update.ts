@@ -1,4 +1,5 @@
 /** Encodes a snapshot or change once for all subscribers, and still lets each handler read and edit its own copy. */
+import { InvalidArgumentError } from '@synod/core';
 import type { Update } from '../../calls/call-types.js';
 import { decodeValue, encodeValue } from '../../calls/call-values.js';
 import { copyPayload, type Payload } from '../../calls/payload.js';
@@ -42,6 +43,13 @@ class SharedUpdate {
     get(this: SharedUpdate): unknown {
       this.#decoded ??= decodeValue(this.#encoded.bytes, { limits: {} }) as Record<string, unknown>;
       return this.#decoded[fieldOf[this.#encoded.type]];
+    },
+    // Without a setter, code outside strict mode would lose its assignment in silence, and send what it meant to hide.
+    set(this: SharedUpdate): never {
+      const field = fieldOf[this.#encoded.type];
+      throw new InvalidArgumentError(
+        `the ${field} of an update cannot be replaced: yield { ...update, ${field} }`,
+      );
     },
   };
 

@@ -22,8 +22,9 @@ export class TopicHistory {
 
   /** Adds a subscriber to a topic, which is created if necessary. */
   join(name: string, wake: () => void): Topic {
-    const topic = this.topics.get(name) ?? this.#createTopic(name);
-    this.topics.set(name, topic);
+    // A name that was cut from a long input would keep all of that in memory, so it is copied.
+    const topic = this.topics.get(name) ?? this.#createTopic(structuredClone(name));
+    this.topics.set(topic.name, topic);
     topic.subscribers.add(wake);
     this.#remove(topic);
     return topic;

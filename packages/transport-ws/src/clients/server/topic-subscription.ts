@@ -2,12 +2,12 @@
  * One subscriber of a topic. It has no queue, only a position: the version of its last update. It gets the next change
  * if that is in the history, and otherwise a snapshot. So a slow subscriber delays nobody, and holds no changes.
  */
-import { onAbort } from '@synod/core/toolkit';
+import { deferred, onAbort } from '@synod/core/toolkit';
 import type { ClientCall } from '../../calls/call-handler.js';
 import type { Update } from '../../calls/call-types.js';
 import { CallFailedError } from '../../calls/exchange-error.js';
 import { type EncodedUpdate, shareUpdate } from './shared-update.js';
-import type { Topic } from './topic.js';
+import type { Load, Topic } from './topic.js';
 import type { TopicHistory } from './topic-history.js';
 
 /** Concurrent commits are often published out of order. A subscriber waits this long before it takes a snapshot instead. */
@@ -36,11 +36,16 @@ export async function* updatesOf(
   } finally {
     release();
     subscription.end();
+    // A stream counts against its client's limits until it ends. Without this wait, a client could start any number of
+    // loads, by leaving one topic after the other.
+    if (call.signal.aborted) await subscription.ownLoad;
   }
 }
 
 class Subscription {
   isEnded = false;
+  /** Resolves when the last load that this subscriber has started has an outcome. */
+  ownLoad: Promise<void> | undefined;
   readonly #history: TopicHistory;
   #topic: Topic;
   /** The version of the view; `undefined` if it needs a snapshot. */
@@ -117,7 +122,7 @@ class Subscription {
    */
   async #load(timeoutMs: number, isNeedless: () => boolean): Promise<EncodedUpdate | undefined> {
     if (this.isEnded) return undefined;
-    const load = this.#topic.load();
+    const load = this.#topic.loading ?? this.#startLoad();
     await this.#until(() => load.outcome !== undefined || isNeedless(), timeoutMs);
     if (this.isEnded || isNeedless()) return undefined;
     if (load.outcome === undefined) {
@@ -126,6 +131,12 @@ class Subscription {
     }
     if ('error' in load.outcome) throw load.outcome.error;
     return load.outcome.snapshot;
+  }
+
+  #startLoad(): Load {
+    const finished = deferred();
+    this.ownLoad = finished.promise;
+    return this.#topic.startLoad(finished.resolve);
   }
 
   /** Waits until a condition holds, the time is up, or the subscription ends. */

@@ -8,6 +8,11 @@ import { type EncodedUpdate, encodeUpdate } from './shared-update.js';
 interface TopicSettings {
   load(topic: string): Loaded | PromiseLike<Loaded>;
   readonly checkMs: number;
+  /**
+   * Calls a function in the `AsyncLocalStorage` context of `createTopics`. In that of a subscriber or publisher, a load
+   * could show that user's data to all the others, and a timer would keep that data in memory.
+   */
+  inOwnContext<Result>(action: () => Result): Result;
 }
 
 interface Loaded {
@@ -53,21 +58,27 @@ export class Topic {
     this.#wake();
   }
 
-  /** Returns the load that is running, or a new one. The subscribers are woken when it has an outcome. */
-  load(): Load {
-    if (this.loading !== undefined) return this.loading;
+  /**
+   * Starts a load, when none is running. The subscribers are woken when it has an outcome.
+   *
+   * @param onFinished - Called then too.
+   */
+  startLoad(onFinished: () => void): Load {
     const load: Load = {};
     const finish = (outcome: NonNullable<Load['outcome']>): void => {
       load.outcome = outcome;
       this.loading = undefined;
       this.#wake();
+      onFinished();
     };
     // All subscribers that ask in this turn of the event loop share the load, even if it is synchronous.
     setImmediate(() => {
-      this.#loadSnapshot().then(
-        (snapshot) => finish({ snapshot }),
-        (error: unknown) => finish({ error }),
-      );
+      this.#settings
+        .inOwnContext(() => this.#loadSnapshot())
+        .then(
+          (snapshot) => finish({ snapshot }),
+          (error: unknown) => finish({ error }),
+        );
     });
     this.loading = load;
     return load;
@@ -120,10 +131,11 @@ export class Topic {
     this.needsCheck = false;
     clearTimeout(this.#checkTimer);
     if (this.isDropped) return;
-    this.#checkTimer = setTimeout(() => {
+    const check = (): void => {
       this.needsCheck = true;
       this.#wake();
-    }, this.#settings.checkMs).unref();
+    };
+    this.#checkTimer = this.#settings.inOwnContext(() => setTimeout(check, this.#settings.checkMs).unref());
   }
 
   #wake(): void {

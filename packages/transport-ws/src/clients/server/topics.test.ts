@@ -1,4 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { CallRefusedError, InvalidArgumentError } from '@synod/core';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { encodedMark } from '../../calls/typed-handlers.js';
@@ -273,13 +275,22 @@ describe('loads', () => {
     expect(view.seen).toEqual(['snapshot 0', 'change 1']);
   });
 
-  it('an aborted subscription ends at once, even during a load', async () => {
-    const topics = createTopics({ load: () => new Promise<never>(() => {}) });
+  it("an aborted subscription ends at once, but one that has started a load counts against its client's limits until that ends", async () => {
+    const { database, topics } = setUp();
+    database.loadMs = 50;
     const left = new AbortController();
-    const next = topics.subscribe('a', left).next();
+    const ended: unknown[] = [];
+    for (const name of ['starter', 'other'])
+      void topics
+        .subscribe('a', left)
+        .next()
+        .then(({ done }) => ended.push([name, done]));
     await pass();
     left.abort();
-    expect(await next).toEqual({ done: true, value: undefined });
+    await pass(40);
+    expect(ended).toEqual([['other', true]]);
+    await pass(20);
+    expect(ended.at(-1)).toEqual(['starter', true]);
   });
 });
 
@@ -336,6 +347,26 @@ describe('memory', () => {
     expect(await bytesOfFirst()).toBe(await bytesOfFirst());
   });
 
+  it('an idle topic keeps neither the context of its subscriber nor the text that its name was cut from', async () => {
+    vi.useRealTimers();
+    setFlagsFromString('--expose-gc');
+    const usedBytes = (): number => {
+      runInNewContext('gc()');
+      return process.memoryUsage().heapUsed;
+    };
+    const { topics } = setUp();
+    const context = new AsyncLocalStorage<string>();
+    const bytesBefore = usedBytes();
+    for (let index = 0; index < 40; index++) {
+      const input = `the name of board ${index}`.padEnd(1e6);
+      const updates = topics.subscribe(input.trim(), new AbortController());
+      await context.run(input, () => updates.next());
+      await updates.return();
+    }
+    expect(usedBytes() - bytesBefore).toBeLessThan(10e6);
+    topics.reload();
+  });
+
   it('idle topics are forgotten, oldest first, with their timers', async () => {
     const { subscribe, visit } = setUp({ historyBytesMax: 10_000 });
     const cursors = [];
@@ -369,6 +400,16 @@ describe('arguments', () => {
     const view = setUp({ load: () => result as never }).subscribe();
     await pass();
     expect(view.seen).toEqual(['error INVALID_ARGUMENT']);
+  });
+
+  it('an assignment to the state of an update fails outside strict mode too, because it would not be sent', async () => {
+    const [{ value }] = await Promise.all([
+      setUp().topics.subscribe('a', new AbortController()).next(),
+      pass(),
+    ]);
+    expect(() => runInNewContext('update.state = 1', { update: value })).toThrow(
+      'yield { ...update, state }',
+    );
   });
 
   it('a change that cannot be sent leaves no view behind', async () => {

@@ -112,8 +112,8 @@ export function createTopics<State, Change = never>(
     checkMs = 60_000,
   } = parseKnown(options, 'options', ['load', 'historyBytesMax', 'checkMs']);
   const settings = {
-    // In the context of the subscriber that starts it, a load could show that user's data to all the others.
-    load: AsyncLocalStorage.bind(parseFunction(load, 'load')),
+    load: parseFunction(load, 'load'),
+    inOwnContext: AsyncLocalStorage.snapshot(),
     checkMs: parseInteger(checkMs, 'checkMs', 1, timerDelayMsMax),
   };
   const history = new TopicHistory(
