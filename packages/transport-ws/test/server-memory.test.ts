@@ -20,7 +20,7 @@ async function start(limits: Partial<ServerLimits> = { heapBytesMax: 4e6 }) {
       await state.finished.promise;
       return rows.length;
     },
-    async *row(_: undefined, { signal }: ClientCall) {
+    async *row(_: object[] | undefined, { signal }: ClientCall) {
       yield 'row';
       if (!signal.aborted) await once(signal, 'abort');
     },
@@ -63,8 +63,18 @@ describe('the heap', () => {
   it('serves the small calls of a client whose large value fills it', async () => {
     const { state, join } = await start();
     const { call, added } = await join();
-    added('save', rowsOf(2.9e6)).catch(() => {});
+    added('save', rowsOf(2.3e6)).catch(() => {});
     expect([await call('echo', 1), state.saving]).toEqual([1, 1]);
+  });
+
+  it('has room for the streams and values of others while a client holds the largest input that it accepts', async () => {
+    const { join } = await start();
+    const [eve, bob] = [await join('eve'), await join('bob')];
+    let bytes = 3e6;
+    while ('reason' in (await Promise.allSettled([eve.added.stream('row', rowsOf(bytes)).next()]))[0])
+      bytes -= 1e5;
+    expect(await countAccepted(30, () => bob.added.stream('row'))).toBe(30);
+    expect(await bob.call('echo', rowsOf(1e5))).toEqual(rowsOf(1e5));
   });
 
   it('does not start a call that was given up while it waited', async () => {
@@ -78,7 +88,7 @@ describe('the heap', () => {
   it('refuses an input, a result, an item and the data of an error that could never fit', async () => {
     const { hub, join, shortages } = await start();
     const { client, call } = await join();
-    const rows = rowsOf(3.1e6);
+    const rows = rowsOf(2.5e6);
     const methods = {
       result: () => rows,
       error: () => Promise.reject(new CallFailedError({ code: 'ROWS', message: 'see the data', data: rows })),
@@ -168,7 +178,7 @@ describe('the heap', () => {
     await saved;
     expect((await Promise.all(steps)).map(({ value }) => value.length)).toEqual([9216, 1, 9216]);
     await read.return?.();
-    expect(await added('save', rowsOf(2.9e6))).toBeGreaterThan(0);
+    expect(await added('save', rowsOf(2.3e6))).toBeGreaterThan(0);
   });
 });
 

@@ -14,6 +14,8 @@ const callOverheadBytes = 6 * 1024;
 const smallCallBytes = 32 * 1024;
 /** This share of the budget is for small calls only, so that streams and large values cannot block them. */
 const reservedShare = 1 / 4;
+/** A charge must leave this share of its size free, so that no single value takes a whole pool from all other clients. */
+const spareShare = 1 / 4;
 /** Values that wait are tried again this often. Waking them at each release would take quadratic time. */
 const retryMs = 10;
 /** The item of a stream has no deadline. It waits at most this long. */
@@ -78,7 +80,7 @@ class Share {
   }
 
   fits(bytes: number): boolean {
-    return this.bytes + bytes <= this.#pool.bytesMax - this.#pool.bytes;
+    return bytes + Math.max(this.bytes, bytes * spareShare) <= this.#pool.bytesMax - this.#pool.bytes;
   }
 
   add(bytes: number): void {
@@ -126,7 +128,7 @@ export class Account implements HeapAccount {
 
   /** Returns whether a charge would not even fit into an unused budget. */
   isTooLarge(bytes: number): boolean {
-    return bytes > this.budget.general.bytesMax;
+    return bytes + bytes * spareShare > this.budget.general.bytesMax;
   }
 
   /** Reports a refusal, and returns its failure. */
