@@ -147,6 +147,26 @@ it('keeps the order of handlers, and each runs in the context of its own next', 
   ]);
 });
 
+it("lets a stream clean up in its own context, although another user's handler has ended it", async () => {
+  const user = new AsyncLocalStorage<string>();
+  const { hub, tab } = await connect(({ from }, next) => user.run(from, next));
+  const cleaned = deferred<string | undefined>();
+  const callOf = serve(hub, {
+    async *rows() {
+      try {
+        // This uses all credit, so the generator rests at a `yield`.
+        for (;;) yield new Uint8Array(300_000);
+      } finally {
+        cleaned.resolve(user.getStore());
+      }
+    },
+    ban: (id: string) => hub.server.disconnect(id),
+  });
+  await callOf(tab).stream('rows').next();
+  await callOf(await startClient(hub.url, { credentials: 'admin' }))('ban', 'ada');
+  expect(await cleaned.promise).toBe('ada');
+});
+
 it('does not start the handler of a call that was given up while it waited', async () => {
   const [arrived, gate] = [deferred(), deferred()];
   const { hub, call } = await connect(async ({ method }, next) => {

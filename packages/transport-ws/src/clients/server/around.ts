@@ -1,4 +1,5 @@
 /** Runs the handlers of a server inside its option `around`. */
+import { AsyncResource } from 'node:async_hooks';
 import { InvalidArgumentError } from '@synod/core';
 import { failureOf } from '../../calls/exchange-error.js';
 import type { AnswerItem } from '../../calls/exchange-items.js';
@@ -21,6 +22,7 @@ export function wrapHandler(
       if (hasReturned) return Promise.resolve();
       if (running !== undefined) throw new InvalidArgumentError('around must call next() only once');
       isRunning = true;
+      call.context = new AsyncResource('SynodCall');
       running = call.startHere(serve).finally(() => (isRunning = false));
       // `around` need not await it.
       running.catch(() => {});
