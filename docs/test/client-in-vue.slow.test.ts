@@ -1,5 +1,5 @@
 /** The client of `@synod/transport-ws`, and what it hands to a page, in Vue's reactive state. */
-import { createWebSocketServer, typedCalls } from '@synod/transport-ws';
+import { createWebSocketServer, createWebSocketTransport, typedCalls } from '@synod/transport-ws';
 import { createWebSocketClient, type IncomingCall } from '@synod/transport-ws/client';
 import { expect, it, onTestFinished } from 'vitest';
 import { reactive } from 'vue';
@@ -35,4 +35,14 @@ it('a client, its streams, its views and its incoming calls work there', async (
   }
   expect(await callPage('ada', 'isAborted')).toBe(false);
   await state.client.close();
+});
+
+it('a server and a transport work there too', async () => {
+  const { server, transport } = reactive({
+    server: createWebSocketServer({ listen: 0, authenticate: () => ({ id: 'ada' }) }),
+    transport: createWebSocketTransport({ cluster: 'test', id: 'a', listen: { port: 0 }, peers: {} }),
+  });
+  await Promise.all([server.start(), transport.start()]);
+  expect([server.connected(), transport.local]).toEqual([[], 'a']);
+  await Promise.all([server.close(), transport.close()]);
 });

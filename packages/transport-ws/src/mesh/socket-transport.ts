@@ -102,6 +102,11 @@ export class SocketTransport implements WebSocketTransport, ConnectionOwner {
     this.updatePeers(peers);
   }
 
+  /** Vue does not wrap an object with a tag in a proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'WebSocketTransport';
+  }
+
   get local(): NodeId {
     return this.#settings.id;
   }

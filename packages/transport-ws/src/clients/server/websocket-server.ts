@@ -141,6 +141,11 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
     };
   }
 
+  /** Vue does not wrap an object with a tag in a proxy, through which private fields cannot be read. */
+  get [Symbol.toStringTag](): string {
+    return 'WebSocketServer';
+  }
+
   get address(): ListenAddress | undefined {
     return this.#closing === undefined ? this.#listener?.address : undefined;
   }
