@@ -35,9 +35,9 @@ export interface ServeOptions {
    */
   readonly tls?: PortTls | undefined;
   /**
-   * Secret of at least 16 characters that clients send as `Authorization: Bearer TOKEN`. With a list, each is accepted.
-   * `etcdctl` cannot send it, so use `tls.ca` for that program. The path of a file is refused, or causes a warning in a
-   * list. Default: none.
+   * Secret that clients send as `Authorization: Bearer TOKEN`: at least 16 ASCII characters, without spaces. With a
+   * list, each is accepted. `etcdctl` cannot send it, so use `tls.ca` for that program. The path of a file is refused,
+   * or causes a warning in a list. Default: none.
    */
   readonly token?: string | readonly string[] | undefined;
   /**

@@ -19,8 +19,9 @@ export interface HandlerOptions {
    */
   readonly path?: string | undefined;
   /**
-   * Secret of at least 16 characters that requests send as `Authorization: Bearer TOKEN`. It allows reading and changing all data, and
-   * changing the members. With a list, each is accepted. Without it, only `/v1/health` and `/metrics` are served.
+   * Secret that requests send as `Authorization: Bearer TOKEN`: at least 16 ASCII characters, without spaces. It allows
+   * reading and changing all data, and changing the members. With a list, each is accepted. Without it, only
+   * `/v1/health` and `/metrics` are served.
    */
   readonly token?: string | readonly string[] | undefined;
 }
