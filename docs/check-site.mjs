@@ -85,7 +85,7 @@ const algorithms = [
   ['PeakEwma', '/guide/balancing', ['peak EWMA', 'power of two choices', 'P2C']],
   ['RingHash', '/guide/balancing', ['consistent hashing', 'ring hash']],
   ['Maglev', '/guide/balancing', ['Maglev']],
-  ['EndpointHealth', '/guide/balancer-manual', ['outlier detection', 'circuit breaker', 'health check']],
+  ['EndpointHealth', '/guide/balancer-health', ['outlier detection', 'circuit breaker', 'health check']],
   ['PhiAccrualDetector', '/guide/balancing', ['phi accrual', 'failure detector']],
   ['typedCalls', '/guide/transport', ['RPC', 'remote procedure call']],
   ['ByteWriter', '/packages/core', ['binary codec']],

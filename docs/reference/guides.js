@@ -11,6 +11,9 @@ const guides = {
   integrity: { checksums: /checksum|crc|frame/i, 'ack-retry': /./ },
   balancer: {
     balancing: /RoundRobin|LeastRequest|PeakEwma|RingHash|Maglev|PhiAccrual/,
+    'balancer-proxy': /proxy|allowWebSockets/i,
+    'balancer-health': /Health/,
+    'balancer-fetch': /Fetch|^balance$/,
     'balancer-manual': /./,
   },
   'transport-ws': { transport: /./ },

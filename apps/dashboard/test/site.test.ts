@@ -219,7 +219,7 @@ it.for([
   ['guide/guarantees', 'deployment#production-checklist'],
   ['guide/', 'getting-started'],
   ['api/raft/functions/createRaftEngine', 'guide/run-an-engine'],
-  ['api/balancer/fetch/functions/balancedFetch', 'guide/balancer-manual'],
+  ['api/balancer/fetch/functions/balancedFetch', 'guide/balancer-fetch'],
 ])('links from /%s to %s', async ([from, to]) => {
   await page.goto(`${origin}/${from}`);
   await page.locator(`:is(#VPContent, .col-content) a[href$="${to}"]`).first().waitFor();

@@ -4,7 +4,9 @@ import { cleanUp, requireProgram, reservePorts, Subprocess } from '@synod/testin
 import { afterAll, expect, it } from 'vitest';
 import { startServers } from './servers.js';
 
-const text = readFileSync(new URL('../../../docs/guide/balancer-manual.md', import.meta.url), 'utf8');
+const text = ['manual', 'fetch', 'proxy', 'health']
+  .map((page) => readFileSync(new URL(`../../../docs/guide/balancer-${page}.md`, import.meta.url), 'utf8'))
+  .join('');
 const examples = [...text.matchAll(/^```js\n([\s\S]*?)^```/gm)].map(([, code = '']) => code);
 
 afterAll(cleanUp);
