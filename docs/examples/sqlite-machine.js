@@ -1,5 +1,8 @@
-import { appendFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, closeSync, openSync, readSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
+
+/** The `application_id` of the files that the machine has written: "Synd" in ASCII. */
+export const applicationId = 0x53796e64;
 
 /** Number of recent transactions whose results are kept, so that a repeated one is not executed again. */
 const resultsMax = 100_000;
@@ -27,6 +30,7 @@ export class SqliteMachine {
   #db;
 
   constructor(file) {
+    checkOwnFile(file);
     this.#file = file;
     this.#db = openDatabase(file);
   }
@@ -68,6 +72,7 @@ export class SqliteMachine {
       finish: () => {
         appendFileSync(incoming, '', { flush: true });
         this.#db.close(); // also deletes SQLite's own log, which does not fit the new file
+        checkOwnFile(this.#file);
         renameSync(incoming, this.#file);
         this.#db = openDatabase(this.#file);
       },
@@ -75,7 +80,7 @@ export class SqliteMachine {
   }
 
   close() {
-    this.#db.close();
+    if (this.#db.isOpen) this.#db.close();
     rmSync(`${this.#file}.incoming`, { force: true });
   }
 
@@ -94,11 +99,24 @@ export class SqliteMachine {
   }
 }
 
+/** Reads the header without SQLite, which would write the log that a killed server has left into any file. */
+function checkOwnFile(file) {
+  const header = Buffer.alloc(100);
+  const descriptor = openSync(file, 'a+', 0o600);
+  const length = readSync(descriptor, header, 0, header.length, 0);
+  closeSync(descriptor);
+  if (length > 0 && header.readInt32BE(68) !== applicationId)
+    throw new Error(`${file} was not written by this machine, and is unchanged: import it, or move it away`);
+}
+
 function openDatabase(file) {
   const db = new DatabaseSync(file);
+  db.exec('PRAGMA locking_mode = EXCLUSIVE');
+  // A new file gets its id before it has a log, so that the id is in the file itself.
+  if (db.prepare('PRAGMA page_count').get()?.page_count === 0)
+    db.exec(`PRAGMA application_id = ${applicationId}`);
   // The node's log makes the transactions durable, so SQLite need not sync each one.
   db.exec(`
-    PRAGMA locking_mode = EXCLUSIVE;
     PRAGMA journal_mode = WAL;
     PRAGMA synchronous = NORMAL;
     PRAGMA query_only = ON`);

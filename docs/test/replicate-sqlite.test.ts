@@ -1,5 +1,5 @@
 /** The guide "Replicate SQLite": its machine alone, and its servers on real processes. */
-import { copyFile, mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { copyFile, mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { fileURLToPath } from 'node:url';
@@ -119,19 +119,59 @@ it('the servers keep each booking once through kills, a snapshot and a replaceme
   await underLoad(members, () => server('n2').printed('serves'));
 }, 300_000);
 
-it('an existing database is imported, and is refused without the import', async () => {
-  const { cwd, data, run, start, book, list } = await createSite();
+/** Writes a database as another program would, and returns its bytes. */
+function createDatabase(file: string, journalMode = 'DELETE') {
   {
-    using db = new DatabaseSync(join(cwd, 'old.db'));
+    using db = new DatabaseSync(file);
     db.exec(`
+      PRAGMA journal_mode = ${journalMode};
       CREATE TABLE bookings (number INTEGER PRIMARY KEY AUTOINCREMENT, seat TEXT UNIQUE, guest TEXT, at TEXT);
       INSERT INTO bookings (seat) VALUES ('A1')`);
   }
+  return readFile(file);
+}
+
+it.each(['SIGTERM', 'SIGKILL'] as const)(
+  'a database that is copied in after a trial start stays unchanged: %s',
+  async (signal) => {
+    const { cwd, data, start } = await createSite();
+    const original = await createDatabase(join(cwd, 'old.db'));
+    const trial = start('n1', []);
+    await trial.printed('serves');
+    await trial.stop(signal);
+    await copyFile(join(cwd, 'old.db'), data('n1.db'));
+    expect((await start('n1', []).ended).stderr).toContain('was not written by this machine');
+    expect(await readFile(data('n1.db'))).toEqual(original);
+  },
+);
+
+it.each(['clear', 'restore'])('%s keeps a database that was moved in while the machine ran', async (step) => {
+  const { SqliteMachine } = await import(example('machine'));
+  const directory = await temporaryDirectory('sqlite');
+  const file = join(directory, 'n1.db');
+  const machine = new SqliteMachine(file);
+  const incoming = machine.restore();
+  incoming.write(machine.snapshot()[0]);
+  const original = await createDatabase(join(directory, 'old.db'));
+  await rename(join(directory, 'old.db'), file);
+  expect(step === 'clear' ? machine.keptState.clear : incoming.finish).toThrow(/was not written/);
+  machine.close();
+  expect(await readFile(file)).toEqual(original);
+});
+
+it('an existing database is imported, and is refused without the import', async () => {
+  const { cwd, data, run, start, book, list } = await createSite();
+  const original = await createDatabase(join(cwd, 'old.db'), 'WAL');
   expect((await run('import', 'mistyped.db').ended).stderr).toContain('ENOENT');
   await run('import', 'old.db').result();
-  await copyFile(join(cwd, 'old.db'), data('n4.db'));
-  expect((await start('n4', []).ended).stderr).toMatch(/is not empty.*createCluster/);
-  await copyFile(join(cwd, 'old.db'), data('n1.db'));
+  expect(await readFile(join(cwd, 'old.db'))).toEqual(original);
+  // n1 has a snapshot, and n4 has no directory.
+  for (const id of ['n1', 'n4']) {
+    await copyFile(join(cwd, 'old.db'), data(`${id}.db`));
+    expect((await start(id, []).ended).stderr).toMatch(/was not written by this machine.*import it/);
+    expect(await readFile(data(`${id}.db`))).toEqual(original);
+    await rm(data(`${id}.db`));
+  }
   for (const id of ids) start(id);
   await book('A2', ids);
   for (const id of ids) expect((await list(id)).map(({ seat }) => seat)).toEqual(['A1', 'A2']);
