@@ -52,10 +52,8 @@ export function countCalls(traffic: RecentTraffic, isInProcess = false) {
       // A client in this process counts the outcomes of its operations itself.
       const isCounted = !isInProcess && timed.get(method);
       if (code === status.canceled || code === status.deadlineExceeded) {
-        if (!isCounted) return;
-        const text = `the client gave up after ${Math.round(durationMs)} ms`;
-        traffic.work.failed(method.method, address, { code: 'TIMED_OUT', message: text }, nowMs);
-        return traffic.gaveUp(durationMs, address, () => `${method.method}: ${text}`);
+        if (isCounted) traffic.abandoned(method.method, address, durationMs);
+        return;
       }
       if (isInProcess && code === status.unavailable) return;
       const refusal = message === undefined ? undefined : refusalOf(method, code, message);

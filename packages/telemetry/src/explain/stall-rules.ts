@@ -19,9 +19,7 @@ export function stalledWork({ ports, history }: ClusterView, hasCause: boolean):
   const stalls = ports
     .flatMap(({ id, traffic: { stalls = [] } }) => stalls.map((stall) => ({ id, ...stall })))
     .filter(({ code = '' }) => !hasCause || !serviceCodes.test(code))
-    .filter(
-      (stall) => !(isLockHeld && hasGivenUp(stall) && /^client\.(withLock|lock)$/.test(stall.operation)),
-    )
+    .filter((stall) => !(isLockHeld && hasGivenUp(stall) && waitsForLock(stall)))
     .sort((left, right) => right.ageMs - left.ageMs);
   return [...Map.groupBy(stalls, ({ kind, operation }) => `${kind} ${operation}`).values()].flatMap(
     (alike) => {
@@ -51,10 +49,15 @@ function failing(stall: Stall, where: string) {
     code: 'REQUESTS_FAIL',
     cause: `On ${where}, ${nameOf(stall)} has failed at every call for ${formatDuration(stall.ageMs)}.`,
     effect: 'Its callers get errors.',
-    next: hasGivenUp(stall)
-      ? 'Give these calls a longer time limit, or find out what they wait for.'
-      : 'Remove the cause that the error names. If the error is expected, return it as a result instead of throwing it.',
+    next: remedyFor(stall),
   } as const;
+}
+
+function remedyFor(stall: Stall): string {
+  if (!hasGivenUp(stall))
+    return 'Remove the cause that the error names. If the error is expected, return it as a result instead of throwing it.';
+  const remedy = 'Give these calls a longer time limit, or find out what they wait for.';
+  return waitsForLock(stall) ? `${remedy} To poll a lock, use tryLock. For a standby, use lead.` : remedy;
 }
 
 function behind(stall: Stall, where: string) {
@@ -68,6 +71,10 @@ function behind(stall: Stall, where: string) {
 
 function hasGivenUp({ code }: Stall): boolean {
   return code === 'TIMED_OUT' || code === 'ABORTED';
+}
+
+function waitsForLock({ operation }: Stall): boolean {
+  return operation === 'client.withLock' || operation === 'client.lock';
 }
 
 function nameOf({ operation, subject }: Stall): string {

@@ -84,6 +84,7 @@ export function detailOf(message: string, lengthMax: number): string {
   const text = message
     .replace(/(the (?:value|input) of .{1,800}? is not valid): .*/s, '$1')
     .replaceAll(refusedString, '$1 a string')
+    .replaceAll(/the bigint -?\d+/g, 'a bigint')
     .replace(/the value is -?\d[\d.e+-]*(?=: it must)/, 'the value is a number');
   return shorten(text.replaceAll(/\p{Cc}+/gu, ' '), lengthMax, lengthMax / 2);
 }

@@ -75,6 +75,7 @@ it('tells long subjects apart', () => {
 it.each([
   ['the value is "hunter2": it must be a Uint8Array', 'the value is a string: it must be a Uint8Array'],
   ['the value is 4711: it must be a string', 'the value is a number: it must be a string'],
+  ['JSON cannot represent the bigint -4711 in "card"', 'JSON cannot represent a bigint in "card"'],
   ['options is "a \\" b": it must be an object', 'options is a string: it must be an object'],
   [
     'write contains a string of 900 characters that begins with "hunter2": use keys.putting()',
