@@ -182,7 +182,10 @@ function createVirtualNetwork(): Network {
       cut();
     },
     follow: (topic, signal) =>
-      follow({ running: signal, open: (cursor, left) => open(topic, cursor, left) }, 'view') as Updates,
+      follow(
+        { running: signal, id: () => 'ada', open: (cursor, left) => open(topic, cursor(), left) },
+        'view',
+      ) as Updates,
     cut,
     pass,
     settle: (assertion) => pass(6000).then(assertion),

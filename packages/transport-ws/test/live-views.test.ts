@@ -1,5 +1,6 @@
 /** `call.follow` over real sockets: with generators of the application, and with topics. */
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import {
   CallRefusedError,
@@ -9,7 +10,7 @@ import {
   typedCalls,
   type Update,
 } from '../src/index.js';
-import { startClient, startProxy, startServer } from './test-server.js';
+import { type Methods, startClient, startProxy, startServer } from './test-server.js';
 
 type View = (input: unknown, call: ClientCall) => AsyncIterable<Update>;
 
@@ -80,6 +81,54 @@ describe('a view goes offline and continues', () => {
     await take(updates);
     await server.close({ drainMs: 3_600_000 });
     expect(await take(updates)).toMatchObject([offline('DRAINING')]);
+  });
+});
+
+describe('when the client reconnects under another id', () => {
+  async function setUpUsers() {
+    const user = { id: 'ada' };
+    const view: View = async function* (_, { from, cursor, signal }) {
+      yield cursor === undefined ? { type: 'snapshot', state: from, cursor: '0' } : { type: 'resumed' };
+      yield { type: 'change', change: from, cursor: '1' };
+      if (!signal.aborted) await once(signal, 'abort');
+    };
+    const started = await setUp(view, { authenticate: () => ({ ...user }) });
+    return { ...started, user, updates: started.call.follow('view') };
+  }
+
+  it('a view starts with a snapshot, and later resumes under that id', async () => {
+    const { updates, user, proxy } = await setUpUsers();
+    await take(updates, 2);
+    user.id = 'bob';
+    proxy.reset();
+    expect(await take(updates, 3)).toMatchObject([offline('PEER_LOST'), { state: 'bob' }, { change: 'bob' }]);
+    proxy.reset();
+    expect(await take(updates, 2)).toMatchObject([offline('PEER_LOST'), { type: 'resumed' }]);
+  });
+
+  it('a view that has waited for the connection starts with a snapshot', async () => {
+    const { server, url } = await startServer();
+    const topics = createTopics({ load: () => ({ version: 0, state: 0 }) });
+    typedCalls(server, { view: (_, incoming) => topics.subscribe('a', incoming) });
+    let login = Promise.resolve('ada');
+    const { client } = await startClient(url, { credentials: () => login });
+    const updates = typedCalls<{ view: View }>(client).follow('view');
+    await take(updates);
+    // A view is opened again within 250 ms.
+    login = sleep(400, 'bob');
+    server.disconnect('ada');
+    expect(await take(updates, 2)).toMatchObject([offline('PEER_LOST'), snapshot]);
+  });
+
+  it("a slow loop does not get the previous user's updates", async () => {
+    const { updates, user, proxy, client } = await setUpUsers();
+    await take(updates);
+    // The change has arrived when a later call is answered.
+    await typedCalls<Methods>(client)('echo', 1);
+    user.id = 'bob';
+    proxy.reset();
+    await expect.poll(() => client.id).toBe('bob');
+    expect(await take(updates, 2)).toMatchObject([offline('PEER_LOST'), { state: 'bob' }]);
   });
 });
 

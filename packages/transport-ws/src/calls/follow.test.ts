@@ -6,12 +6,14 @@ it('a method that always ends after its snapshot is called less and less often',
   vi.spyOn(Math, 'random').mockReturnValue(0.5);
   onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
   const openedMs: number[] = [];
-  async function* open() {
+  async function* open(cursor: () => string) {
+    expect(cursor()).toBe('');
     openedMs.push(performance.now());
     yield { type: 'snapshot', state: 0 };
   }
   const reading = (async () => {
-    for await (const _ of follow({ running: undefined, open }, 'view')) if (openedMs.length === 8) break;
+    for await (const _ of follow({ running: undefined, id: () => 'ada', open }, 'view'))
+      if (openedMs.length === 8) break;
   })();
   await vi.advanceTimersByTimeAsync(60_000);
   await reading;

@@ -105,6 +105,7 @@ class Client implements WebSocketClient {
       role: 'client',
       settings,
       running: () => this.#running.signal,
+      id: () => this.id,
       exchangeWith: (_, method) => this.#exchangeFor(method),
     };
   }
