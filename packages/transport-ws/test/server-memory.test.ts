@@ -182,6 +182,77 @@ describe('the heap', () => {
   });
 });
 
+describe("the results of a handler's calls to a client", () => {
+  /** The server's `ask` calls its caller once for each size, and keeps the results until `finish` is called. */
+  async function startAsking() {
+    const started = await start();
+    const { hub, state, join } = started;
+    const tab = await join();
+    const methods = {
+      rows: rowsOf,
+      fail: (bytes: number) =>
+        Promise.reject(new CallFailedError({ code: 'ROWS', message: 'see the data', data: rowsOf(bytes) })),
+    };
+    typedCalls(tab.client, methods);
+    const callTab = typedCalls<typeof methods>(hub.server);
+    type Asked = { sizes: number[]; method?: keyof typeof methods; timeoutMs?: number; padding?: object[] };
+    const asking = serve(hub, {
+      async ask({ sizes, method = 'rows', timeoutMs }: Asked, { connection }: ClientCall) {
+        const kept = [];
+        for (const bytes of sizes)
+          kept.push(await callTab(connection, method, bytes, { timeoutMs }).catch(({ code }) => code));
+        state.saving++;
+        await state.finished.promise;
+        return kept.map((rows) => (Array.isArray(rows) ? 'rows' : rows));
+      },
+      async *poll(bytes: number, { connection }: ClientCall) {
+        for (let more = 0; more < 20; more++)
+          yield (await callTab(connection, 'rows', bytes + 1000 * more)).length;
+      },
+    })(tab);
+    return { ...started, ...tab, callTab, asking };
+  }
+
+  it.each([
+    ['rows', 'rows'],
+    ['fail', 'ROWS'],
+  ] as const)('wait until earlier handlers have ended (%s)', async (method, outcome) => {
+    const { asking, call, state, shortages } = await startAsking();
+    const calls = [1, 2, 3].map(() => asking('ask', { sizes: [2e6, 0], method }));
+    await expect.poll(shortages).toMatchObject([{ action: 'delayed', id: 'ada', method }]);
+    await expect.poll(() => state.saving).toBe(1);
+    expect([await call('echo', 1), state.saving]).toEqual([1, 1]);
+    state.finished.resolve();
+    expect(await Promise.all(calls)).toEqual(Array(3).fill([outcome, outcome]));
+  });
+
+  it('wait no longer than their calls, and then take nothing', async () => {
+    const { asking, state } = await startAsking();
+    const first = asking('ask', { sizes: [2e6] });
+    await expect.poll(() => state.saving).toBe(1);
+    const second = asking('ask', { sizes: [2e6], timeoutMs: 100 });
+    await expect.poll(() => state.saving).toBe(2);
+    state.finished.resolve();
+    expect([await first, await second]).toEqual([['rows'], ['TIMED_OUT']]);
+    expect(await asking('ask', { sizes: [2.3e6] })).toEqual(['rows']);
+  });
+
+  it('fit although the inputs of the handlers fill the share of their client', async () => {
+    const { asking, state } = await startAsking();
+    state.finished.resolve();
+    const ask = () => asking('ask', { sizes: [4e5, 4.1e5], padding: rowsOf(3e5) });
+    expect(await Promise.all(Array.from({ length: 12 }, ask))).toEqual(Array(12).fill(['rows', 'rows']));
+  });
+
+  it('do not add up in a handler that asks for ever, nor outside of handlers', async () => {
+    const { asking, added, callTab, shortages } = await startAsking();
+    expect(await countAccepted(50, () => added.stream('row'))).toBe(50);
+    expect(await Array.fromAsync(asking.stream('poll', 1.8e6))).toHaveLength(20);
+    for (let calls = 0; calls < 20; calls++) await callTab('ada', 'rows', 1.8e6);
+    expect(shortages()).toEqual([]);
+  });
+});
+
 describe('the buffers', () => {
   it('refuse the calls of a broadcast that do not fit, and cut no client', async () => {
     const { hub, join, shortages } = await start({ bufferedBytesMax: 500_000 });

@@ -1,6 +1,6 @@
 /** A server with a heap of 256 MB and default limits, in a process of its own, on the built package. */
 import { cleanUp, Subprocess } from '@synod/testing/internal/processes';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { typedCalls } from '../src/index.js';
 import { startClient } from './test-server.js';
 
@@ -24,6 +24,12 @@ const program = `
       yield id;
       await forever();
     },
+    async ask(method, { connection }) {
+      await sleep(1);
+      const rows = await call(connection, method);
+      await call(connection, 'echo');
+      return (await forever(), rows.length);
+    },
     async upload(method, { connection }) {
       for await (const item of call.stream(connection, method)) await forever().then(() => item);
     },
@@ -35,6 +41,7 @@ interface Served {
   save(rows: unknown[] | string): number;
   hang(rows: unknown[]): number;
   row(id: number): AsyncIterable<number>;
+  ask(method: string): number;
   upload(method: string): void;
 }
 
@@ -71,7 +78,7 @@ describe('one user does not end the server', () => {
     const rows = Array(members).fill(member);
     const tabs = await openTabs();
     // The server has handled the calls of a tab when it refuses the unknown method that follows them.
-    for (const { served } of tabs) times(calls, () => served('hang', rows).catch(() => {}));
+    for (const { served } of tabs) void Promise.allSettled(times(calls, () => served('hang', rows)));
     for (const { served } of tabs)
       await expect(served('missing' as 'upload', '')).rejects.toMatchObject({ code: 'NO_SUCH_METHOD' });
     await server.printed(/delayed|refused/);
@@ -89,6 +96,17 @@ describe('one user does not end the server', () => {
     await expectServing();
   });
 
+  it('with the results of calls that its handlers make', async () => {
+    const { server, join, expectServing } = await start();
+    const rows = vi.fn(() => Array(200_000).fill({}));
+    const { call, served } = await join('eve', { rows });
+    void Promise.allSettled(times(40, () => served('ask', 'rows')));
+    await expect.poll(() => rows.mock.calls.length, { timeout: 100_000 }).toBe(40);
+    await call('echo', 1);
+    await server.printed('delayed');
+    await expectServing();
+  });
+
   it('with uploads of empty items that the handlers do not read yet', async () => {
     const { openTabs, expectServing } = await start();
     let sent = 0;
@@ -100,7 +118,7 @@ describe('one user does not end the server', () => {
         }
       },
     });
-    for (const { served } of tabs) times(12, () => served('upload', 'empty').catch(() => {}));
+    for (const { served } of tabs) void Promise.allSettled(times(12, () => served('upload', 'empty')));
     await expect.poll(() => sent, { timeout: 100_000 }).toBe(16 * 12 * 8192);
     for (const { call } of tabs) await call('echo', 1);
     await expectServing();

@@ -14,8 +14,8 @@ export interface HeapAccount {
   chargeCall(item: CallItem, isBehind: boolean): CallCharge | Failure;
   /** Returns the charge for the current item of a stream. It is released at the latest when `owner` is collected. */
   chargeItems(method: string, owner: object): ItemCharge;
-  /** Returns why a result, or the data of an error, must not be decoded. Nobody knows how long those are kept. */
-  checkAnswer(method: string, payload: Uint8Array): Failure | undefined;
+  /** Returns the charge for the result of a call that is made now, or for the data of its error. */
+  chargeAnswer(method: string): AnswerCharge;
 }
 
 /** The heap of a call or stream that is being served. */
@@ -24,9 +24,19 @@ export interface CallCharge {
   readonly isWaiting: boolean;
   /** Resolves when the input is charged, or the call is aborted. */
   wait(call: { readonly aborted: boolean }): Promise<void>;
+  /** Calls a handler. The answers to the calls that it makes, now or later, are charged until {@link release}. */
+  run<Input, Result>(handler: (input: Input) => Result, input: Input): Result;
   release(): void;
   /** Releases the charge at the latest when `owner` has been collected as garbage. */
   releaseWith(owner: object): void;
+}
+
+/** The heap of the answer to one call. It stays with the handler that has made the call, if there is one. */
+export interface AnswerCharge {
+  /** Charges the answer. If it does not fit at once, a promise tells when it does, or why the call must fail. */
+  admit(payload: Uint8Array): Promise<Failure | undefined> | undefined;
+  /** Ends the wait, because the call has settled. */
+  stopWaiting(): void;
 }
 
 /** The heap of the item that the loop over a stream holds. */

@@ -2,14 +2,17 @@
  * Limits the heap that the open calls and decoded values of all clients take. A charge lasts until its handler ends, also
  * after its connection has, because cutting a client frees nothing while a handler waits for a database.
  */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { definiteFailure } from '../../calls/exchange-error.js';
 import type { CallItem, Failure } from '../../calls/exchange-items.js';
-import type { CallCharge, HeapAccount, ItemCharge } from '../../calls/heap-account.js';
+import type { AnswerCharge, CallCharge, HeapAccount, ItemCharge } from '../../calls/heap-account.js';
 import { decodedBytesMax } from './decoded-size.js';
 
 /** Memory of an open call or stream without its input. A waiting generator was measured at 4.6 kB. */
 const callOverheadBytes = 6 * 1024;
+/** The overhead of a call has room for an answer of this size, so acknowledgements never wait. */
+const freeAnswerBytes = 1024;
 /** A call that takes at most this much is small. */
 const smallCallBytes = 32 * 1024;
 /** This share of the budget is for small calls only, so that streams and large values cannot block them. */
@@ -18,14 +21,17 @@ const reservedShare = 1 / 4;
 const spareShare = 1 / 4;
 /** Values that wait are tried again this often. Waking them at each release would take quadratic time. */
 const retryMs = 10;
-/** The item of a stream has no deadline. It waits at most this long. */
-const itemWaitMsMax = 10_000;
+/** An item or an answer waits at most this long, because the handlers that hold the heap may be waiting too. */
+const waitMsMax = 10_000;
 
 const exhausted = definiteFailure('TOO_MANY_CALLS', 'the server has reached heapBytesMax: retry later');
 const tooLarge = definiteFailure(
   'TOO_LARGE',
   "the value could never fit into the server's heapBytesMax: split it, or raise that limit",
 );
+
+/** The charge of the handler that is running. It holds no call, because a handler's timers may outlive that. */
+const runningHandler = new AsyncLocalStorage<Charge>();
 
 /** Learns that a value of a client did not fit. */
 export type ShortageListener = (action: 'delayed' | 'refused', id: string, method: string) => void;
@@ -94,6 +100,8 @@ export class Account implements HeapAccount {
   readonly budget: HeapBudget;
   readonly reserve: Share;
   readonly general: Share;
+  /** Answers have their own share of the general pool, so that the inputs of the handlers that await them leave room. */
+  readonly answers: Share;
   connections = 0;
   readonly #id: string;
 
@@ -102,6 +110,7 @@ export class Account implements HeapAccount {
     this.budget = budget;
     this.reserve = new Share(budget.reserve);
     this.general = new Share(budget.general);
+    this.answers = new Share(budget.general);
   }
 
   chargeCall({ type, method, payload }: CallItem, isBehind: boolean): CallCharge | Failure {
@@ -122,8 +131,42 @@ export class Account implements HeapAccount {
     return charge;
   }
 
-  checkAnswer(method: string, payload: Uint8Array): Failure | undefined {
-    return this.isTooLarge(decodedBytesMax(payload)) ? this.refuse(method, tooLarge) : undefined;
+  chargeAnswer(method: string): AnswerCharge {
+    const handler = runningHandler.getStore();
+    let isSettled = false;
+    return {
+      admit: (payload) => {
+        const bytes = decodedBytesMax(payload);
+        return this.admit(method, bytes, () => isSettled || (handler?.keepAnswer(this, bytes) ?? true));
+      },
+      stopWaiting() {
+        isSettled = true;
+      },
+    };
+  }
+
+  /**
+   * Charges an item or an answer. If it does not fit at once, a promise tells when it does, or why it is refused.
+   *
+   * @param take - Tries to charge it. Returns whether that has succeeded, or is no longer necessary.
+   */
+  admit(method: string, bytes: number, take: () => boolean): Promise<Failure | undefined> | undefined {
+    if (this.isTooLarge(bytes)) return Promise.resolve(this.refuse(method, tooLarge));
+    if (take()) return undefined;
+    const untilMs = performance.now() + waitMsMax;
+    return this.retry(method, take, () => performance.now() > untilMs).then((isTaken) =>
+      isTaken ? undefined : this.refuse(method, exhausted),
+    );
+  }
+
+  /** Repeats an attempt to charge until it succeeds, or the wait is over. Returns whether it has succeeded. */
+  async retry(method: string, take: () => boolean, isOver: () => boolean): Promise<boolean> {
+    for (let tries = 0; !isOver(); tries++) {
+      if (take()) return true;
+      if (tries === 0) this.budget.onShortage('delayed', this.#id, method);
+      await this.budget.nextTry();
+    }
+    return false;
   }
 
   /** Returns whether a charge would not even fit into an unused budget. */
@@ -137,10 +180,6 @@ export class Account implements HeapAccount {
     return failure;
   }
 
-  reportDelay(method: string): void {
-    this.budget.onShortage('delayed', this.#id, method);
-  }
-
   /** Notes that a connection has ended. */
   leave(): void {
     this.connections--;
@@ -148,7 +187,7 @@ export class Account implements HeapAccount {
   }
 
   dropIfUnused(): void {
-    if (this.connections > 0 || this.reserve.bytes + this.general.bytes > 0) return;
+    if (this.connections > 0 || this.reserve.bytes + this.general.bytes + this.answers.bytes > 0) return;
     if (this.budget.accounts.get(this.#id) === this) this.budget.accounts.delete(this.#id);
   }
 }
@@ -161,6 +200,8 @@ class Charge implements CallCharge, ItemCharge {
   readonly #method: string;
   #share: Share | undefined;
   #bytes = 0;
+  /** The largest answer that the handler has got, and the client that has sent it. */
+  #answer: { readonly account: Account; readonly bytes: number } | undefined;
 
   constructor(account: Account, method: string) {
     this.#account = account;
@@ -184,25 +225,46 @@ class Charge implements CallCharge, ItemCharge {
     return true;
   }
 
-  wait(call: { readonly aborted: boolean }): Promise<void> {
-    return this.#takeWanted(true, () => call.aborted);
+  /**
+   * Charges an answer to one of the handler's calls, if it fits. Returns whether it does. Only the largest answer counts,
+   * because a handler may ask for ever.
+   */
+  keepAnswer(account: Account, bytes: number): boolean {
+    const last = this.#answer;
+    const hasEnded = this.#bytes === 0;
+    if (hasEnded || bytes <= (last?.bytes ?? freeAnswerBytes)) return true;
+    last?.account.answers.add(-last.bytes);
+    const fits = account.answers.fits(bytes);
+    if (fits) this.#answer = { account, bytes };
+    this.#answer?.account.answers.add(this.#answer.bytes);
+    last?.account.dropIfUnused();
+    return fits;
+  }
+
+  run<Input, Result>(handler: (input: Input) => Result, input: Input): Result {
+    return runningHandler.run(this, handler, input);
+  }
+
+  async wait(call: { readonly aborted: boolean }): Promise<void> {
+    await this.#account.retry(
+      this.#method,
+      () => this.#takeWanted(true),
+      () => call.aborted,
+    );
   }
 
   admit(payload: Uint8Array): Promise<Failure | undefined> | undefined {
-    const bytes = decodedBytesMax(payload);
-    if (this.take(bytes, false)) return undefined;
-    if (this.#account.isTooLarge(bytes)) return Promise.resolve(this.#account.refuse(this.#method, tooLarge));
-    this.wantedBytes = bytes;
-    const untilMs = performance.now() + itemWaitMsMax;
-    return this.#takeWanted(false, () => performance.now() > untilMs).then(() =>
-      this.isWaiting ? this.#account.refuse(this.#method, exhausted) : undefined,
-    );
+    this.wantedBytes = decodedBytesMax(payload);
+    return this.#account.admit(this.#method, this.wantedBytes, () => this.#takeWanted(false));
   }
 
   release(): void {
     this.#share?.add(-this.#bytes);
     this.#bytes = 0;
     this.wantedBytes = 0;
+    this.#answer?.account.answers.add(-this.#answer.bytes);
+    this.#answer?.account.dropIfUnused();
+    this.#answer = undefined;
     this.#account.dropIfUnused();
   }
 
@@ -210,10 +272,8 @@ class Charge implements CallCharge, ItemCharge {
     this.#account.budget.orphans.register(owner, this);
   }
 
-  async #takeWanted(isCall: boolean, isOver: () => boolean): Promise<void> {
-    for (let tries = 0; this.isWaiting && !isOver() && !this.take(this.wantedBytes, isCall); tries++) {
-      if (tries === 0) this.#account.reportDelay(this.#method);
-      await this.#account.budget.nextTry();
-    }
+  /** Returns whether the wait is over. */
+  #takeWanted(isCall: boolean): boolean {
+    return !this.isWaiting || this.take(this.wantedBytes, isCall);
   }
 }

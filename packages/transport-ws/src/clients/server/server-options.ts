@@ -62,8 +62,8 @@ export interface ServerLimits extends HandshakeRateLimits {
   /** Maximum number of streams that a client has open on a connection. Further ones are refused. Default 1024. */
   readonly streamsOpenMax: number;
   /**
-   * Maximum heap of the open calls and decoded values of all clients, in bytes. A call or item that does not fit waits,
-   * and a new stream is refused. Default: a third of the heap's limit.
+   * Maximum heap of the open calls and decoded values of all clients, in bytes. A call, result or item that does not fit
+   * waits, and a new stream is refused. Default: a third of the heap's limit.
    */
   readonly heapBytesMax: number;
   /**
