@@ -9,10 +9,17 @@ import type { ClientSettings } from './client-options.js';
 import type { ClientSocket } from './client-socket.js';
 import { Liveness } from './liveness.js';
 
+/** Who a client was on one connection. */
+export interface Login {
+  readonly id: string;
+  /** The credentials and headers that it has sent. */
+  readonly proof: string;
+}
+
 /** The client, as a connection sees it. */
 export interface ConnectionListener {
   /** The server has accepted the client, and the link is open. */
-  onUp(id: string): void;
+  onUp(login: Login): void;
   /** The connection or the attempt has ended. Called once, with the code of the server's close frame if there was one. */
   onEnded(reason: string, code: number | undefined): void;
 }
@@ -26,6 +33,7 @@ export function connect(
   let socket: ClientSocket | undefined;
   /** `undefined` until the connection is up. */
   let liveness: Liveness | undefined;
+  let proof = '';
   let isEnded = false;
   const end = (reason: string, code?: number): void => {
     if (isEnded) return;
@@ -44,7 +52,7 @@ export function connect(
       stopTimer();
       liveness = new Liveness(link, clock, welcome.heartbeatMs, () => end('the server is silent'));
       link.open(socket, welcome.limits);
-      listener.onUp(welcome.id);
+      listener.onUp({ id: welcome.id, proof });
     } catch (error) {
       end(describeThrown(error));
     }
@@ -56,6 +64,7 @@ export function connect(
   Promise.all([credentials().catch(fail('credentials')), headers().catch(fail('headers'))])
     .then(([text, fields]) => {
       if (isEnded) return;
+      proof = JSON.stringify([text, fields]);
       const hello = writeHello({ limits, credentials: text, instance, needsPieces: platform.needsPieces });
       const onOpen = () => socket?.send(hello, () => {});
       const onBytes = (length: number) => liveness?.onBytes(length);

@@ -17,7 +17,7 @@ import {
   parseClientOptions,
   type WebSocketClientOptions,
 } from './client-options.js';
-import { connect } from './server-connection.js';
+import { connect, type Login } from './server-connection.js';
 
 /** A client of a `createWebSocketServer`. Pass it to `typedCalls` to make and answer calls. */
 export interface WebSocketClient extends CallClient {
@@ -66,6 +66,14 @@ const drainReasons: Readonly<Record<DrainCause, string>> = {
   EXPIRED: 'the credentials expire',
 };
 
+/** It is not retryable, because a retry would run the call as the new user. */
+const userChanged: Failure = {
+  code: 'NOT_CONNECTED',
+  message: 'the client has reconnected as another user while the call waited',
+  effect: 'none',
+  retryable: false,
+};
+
 /** Why a connection or an attempt is of no further use. */
 interface Departure {
   readonly reason: string;
@@ -88,6 +96,8 @@ class Client implements WebSocketClient {
   #nextLink: BatchLink;
   /** The result of `start`; `undefined` unless the client is running. */
   #started: Deferred<void> | undefined;
+  /** That of the last connection since `start`. */
+  #login: Login | undefined;
   /** Why the client has stopped. */
   #failure: Failure | undefined;
   /** The function that ends each connection or attempt. Earlier connections stay while their servers drain. */
@@ -181,7 +191,10 @@ class Client implements WebSocketClient {
       leave({ reason: drainReasons[cause], code: cause });
     };
     const end = connect(this.#settings, link, {
-      onUp: (id) => {
+      onUp: (login) => {
+        const { id } = login;
+        if (isOtherUser(this.#login ?? login, login)) link.exchange.outgoing.failWaiting(userChanged);
+        this.#login = login;
         upMs = clock.now();
         this.id = id;
         this.#link = link;
@@ -239,12 +252,18 @@ class Client implements WebSocketClient {
   #stop(failure: Failure): void {
     const waiting = this.#nextLink;
     this.#failure = failure;
+    this.#login = undefined;
     this.#nextLink = this.#newLink();
     this.#started?.reject(new SynodError(failure));
     this.#started = undefined;
     this.#running.abort(failure);
     waiting.end(failure);
   }
+}
+
+/** A new id alone is no other user: a server may give an anonymous client one for each connection. */
+function isOtherUser(last: Login, next: Login): boolean {
+  return last.id !== next.id && last.proof !== next.proof;
 }
 
 function finishingOf({ exchange }: BatchLink): Finishing {
