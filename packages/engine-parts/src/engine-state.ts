@@ -36,7 +36,8 @@ export interface EngineState<Message extends EngineMessage = EngineMessage> {
   readonly hostChecksGroup: boolean;
   /** Fingerprint of the founding members, for the hard state. */
   readonly foundersFingerprint: Fingerprint;
-  readonly stamp: GroupStamp;
+  /** The stamp for messages. Checkpoints of recordings store it under this name. */
+  readonly mark: GroupStamp;
   readonly foreignPeers: ForeignPeers;
   readonly random: Random;
   readonly startNumber: number;
@@ -156,7 +157,7 @@ export function initialState<Message extends EngineMessage>(
     sharesBytes: start.sharesBytes === true,
     hostChecksGroup: start.hostChecksGroup === true,
     foundersFingerprint,
-    stamp: groupStamp(foundersFingerprint, rule, leaseTermsOf(settings)),
+    mark: groupStamp(foundersFingerprint, rule, leaseTermsOf(settings)),
     foreignPeers: new Map(),
     random: new Random(seed),
     startNumber: Math.max(lastStart, damage?.starts ?? 0) + 1,

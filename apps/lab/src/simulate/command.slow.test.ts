@@ -99,7 +99,8 @@ it('runs both engines unless one is named', async () => {
 
 /**
  * All machines and versions of Node.js compare their results with the same file. It changes when the engine or the
- * random draws change. Find the reason first, then update it with `vitest -u`.
+ * random draws change. Find the reason first, then update it with `vitest -u`. If only the hashes change, a field of
+ * the engine's state may have a new name, and then earlier recordings no longer replay.
  */
 it('a seed gives the same run on every machine', async () => {
   const lines: string[] = [];
