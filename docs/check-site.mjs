@@ -48,7 +48,7 @@ const searches = {
   backup: '/guide/backup',
   prometheus: '/guide/monitoring',
   'disk full': '/guide/storage',
-  'lost quorum': '/guide/running-a-cluster',
+  'lost quorum': '/guide/troubleshooting',
   NO_LEADER: '/guide/troubleshooting',
   UNPROTECTED: '/packages/synod',
   compaction: '/guide/etcd-api',

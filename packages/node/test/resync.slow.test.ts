@@ -1,4 +1,4 @@
-/** Follows "When replicas hold different states" in `running-a-cluster.md`, while voters are down or lost. */
+/** Follows "When replicas hold different states" in `troubleshooting.md`, while voters are down or lost. */
 import type { NodeId } from '@synod/core';
 import { describe, expect, it } from 'vitest';
 import { AddressedNodes } from './addressed-nodes.js';
