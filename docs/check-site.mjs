@@ -47,7 +47,7 @@ const searches = {
   'add node': '/guide/members',
   backup: '/guide/backup',
   prometheus: '/guide/monitoring',
-  'disk full': '/guide/storage',
+  'disk full': '/guide/troubleshooting',
   'lost quorum': '/guide/troubleshooting',
   NO_LEADER: '/guide/troubleshooting',
   UNPROTECTED: '/packages/synod',

@@ -30,7 +30,6 @@ const guides = {
     'feature-flags': /^(Keys|Mirror)/,
   },
   'etcd-server': { 'etcd-api': /./ },
-  'storage-wal': { storage: /./ },
   telemetry: { monitoring: /./ },
 };
 

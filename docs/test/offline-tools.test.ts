@@ -69,7 +69,7 @@ async function damage(change: (bytes: Buffer) => Buffer): Promise<void> {
 it('an intact log is verified and printed', async () => {
   await createNode();
   const output = [await shown('wal', 'verify', 'n1'), await shown('wal', 'dump', 'n1', '--from', '3')];
-  expectOutput('storage.md', 'wal-whole', output.join('\n'));
+  expectOutput('troubleshooting.md', 'wal-whole', output.join('\n'));
 });
 
 it('a torn tail is reported', async () => {
@@ -77,7 +77,7 @@ it('a torn tail is reported', async () => {
   await fs.rm(path.join(folder, 'n1/log-end'));
   await damage((bytes) => bytes.subarray(0, -5));
   const output = [await shown('wal', 'verify', 'n1')];
-  expectOutput('storage.md', 'wal-torn', output.join('\n'));
+  expectOutput('troubleshooting.md', 'wal-torn', output.join('\n'));
 });
 
 it('damaged acknowledged data is reported, with what a recovery would lose', async () => {
@@ -87,7 +87,7 @@ it('damaged acknowledged data is reported, with what a recovery would lose', asy
     return bytes;
   });
   const output = [await shown('wal', 'verify', 'n1'), await shown('recover-quorum', '--data', 'n1')];
-  expectOutput('storage.md', 'wal-corrupt', output.join('\n'));
+  expectOutput('troubleshooting.md', 'wal-corrupt', output.join('\n'));
 });
 
 it('a backup is verified, and a cluster is restored from it', async () => {
