@@ -1,4 +1,4 @@
-/** The table of marks in the guide "Epochs" is generated from the node's table. Update it with `vitest -u`. */
+/** The table of marks in the guide "Troubleshooting" is generated from the node's table. Update it with `vitest -u`. */
 import { doubtsOf } from '@synod/node/internal';
 import { it } from 'vitest';
 import { expectGeneratedPart } from '../../.config/generated-part.js';
@@ -18,5 +18,5 @@ it('the guide lists every mark that casts doubt on a disk', () => {
   });
   const head = ['mark', 'meaning', 'error', 'start', 'backup from disks', 'recovery'];
   const lines = [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`);
-  expectGeneratedPart('epochs.md', 'marks', lines.join('\n'));
+  expectGeneratedPart('troubleshooting.md', 'marks', lines.join('\n'));
 });
