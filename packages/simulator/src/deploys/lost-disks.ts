@@ -3,7 +3,7 @@
  * get a second disk admitted for some id: nodes miss changes, and a wiped node mostly reaches only nodes that have never
  * met its old disk, including removed ones.
  *
- * It keeps to the assumptions of the admission (`docs/guide/epochs.md`): it copies no disk, wipes only one of the
+ * It keeps to the assumptions of the admission (`docs/contributing/epochs.md`): it copies no disk, wipes only one of the
  * founders, and starts no empty node with options that could found a second cluster.
  */
 import { majority, type Random } from '@synod/core';
