@@ -72,7 +72,7 @@ const firstSections = {
  * that page by each name, and a row of the API's front page must have the first name and a link to the export.
  */
 const algorithms = [
-  ['createRaftEngine', '/guide/raft-features', ['Raft', 'log replication']],
+  ['createRaftEngine', '/packages/raft', ['Raft', 'log replication']],
   ['createMultiPaxosEngine', '/guide/raft-and-paxos', ['Multi-Paxos', 'multipaxos']],
   ['SingleDecreePaxos', '/guide/single-decree-paxos', ['single-decree Paxos', 'basic Paxos', 'Paxos']],
   ['checksum', '/guide/checksums', ['sum modulo a prime', 'checksum']],

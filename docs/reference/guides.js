@@ -2,7 +2,7 @@
 
 /** For each package: its guides, each with a pattern for the names of its exports. The first match counts. */
 const guides = {
-  raft: { 'run-an-engine': /^createRaftEngine$/, 'raft-features': /./ },
+  raft: { 'run-an-engine': /./ },
   paxos: {
     'single-decree-paxos': /SingleDecree/,
     'run-an-engine': /^createMultiPaxosEngine$/,
