@@ -1,9 +1,9 @@
-/** Checks that the tests and scenarios named in `docs/contributing/raft-tests.md` exist. */
+/** Checks that the tests and scenarios named in `docs/contributing/raft-features.md` exist. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
-const page = readFileSync(new URL('../../../docs/contributing/raft-tests.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/contributing/raft-features.md', import.meta.url), 'utf8');
 const stories = readdirSync(fileURLToPath(new URL('./scenarios/', import.meta.url)));
 
 /** Returns the cells of the table under a heading, without the header row. */
