@@ -35,7 +35,7 @@ const searches = {
   'fencing token': '/guide/locks',
   'service discovery': '/guide/service-discovery',
   zookeeper: '/guide/coming-from',
-  idempotency: '/packages/synod',
+  idempotency: '/guide/write-a-machine',
   'test state machine': '/guide/testing-your-application',
   'load balancing': '/guide/balancing',
   websocket: '/packages/transport-ws',

@@ -28,7 +28,7 @@ it('the example over WebSocket survives three broken connections', async () => {
   expect(output).toMatch(/^300 messages over [4-9] connections, each once and in order: true\n$/);
 });
 
-it('in the guide to handlers, a booking logs once, and an error keeps its name', async () => {
+it('in the guide to machines, a booking logs once, and an error keeps its name', async () => {
   const output = await runExample('handler-rules.js');
   expect(output).toBe('2000-01-01T00:00:00.000Z book: A1 is booked\nSeatTaken\n');
 });
