@@ -9,7 +9,7 @@ type Holder = Pick<Lock, 'guard' | 'token'>;
 const losingAnAnswer = (): Link => ({ onWritten: () => true });
 
 it('a repeated write is applied once, although its answer was lost and its key was deleted', async () => {
-  const code = `${codeOf('packages/etcd-client/README.md', 'function enqueueOnce')} return enqueueOnce;`;
+  const code = `${codeOf('docs/guide/client-manual.md', 'function enqueueOnce')} return enqueueOnce;`;
   const enqueueOnce = await evaluate(code, {});
   const jobs = open().keys('jobs/');
   await expect(enqueueOnce(open(losingAnAnswer()), '7', 'mail')).rejects.toMatchObject({ effect: 'unknown' });
