@@ -26,7 +26,7 @@ it('reference of the metrics', () => {
     ),
     '',
   ]);
-  expectGeneratedPart('monitoring.md', 'metrics', lines.join('\n'));
+  expectGeneratedPart('metrics.md', 'metrics', lines.join('\n'));
 });
 
 it('alert guide', () => {
@@ -37,7 +37,7 @@ it('alert guide', () => {
     `**What it means.** ${alert.summary.replace(/\{\{ \$labels\.(\w+) \}\}/g, '`$1`')}. ${alert.meaning}`,
     `**What to do.** ${alert.action}`,
   ]);
-  expectGeneratedPart('monitoring.md', 'alerts', paragraphs.join('\n\n'));
+  expectGeneratedPart('metrics.md', 'alerts', paragraphs.join('\n\n'));
 });
 
 it('alerts use only defined metrics', () => {
