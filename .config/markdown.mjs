@@ -13,6 +13,9 @@ const links = new RegExp(
 const copiesOfCode = /^(<!-- copy (\S+) -->\n+(`{3,}).*\n)[\s\S]*?^\3$/gm;
 const copiesOfMarkdown = /^(<!-- copy (\S+\.md(?:#\S+)?) -->\n)[\s\S]*?^<!-- end copy -->$/gm;
 const regionMarkers = /^ *(\/\/|#|<!--) #(end)?region .*\n/gm;
+const generatedParts = /^<!-- generated [\s\S]*?^<!-- end generated -->$/gm;
+/** Finds the names of imported packages. Relative paths and Node's own modules do not match. */
+const importedPackages = /^(?:import (?:.* from )?|\} from )'(?<name>(?:@[\w-]+\/)?\w[\w.-]*)['/]/gm;
 /** Pages that are shown only on the site. They may link to its addresses, which docs/check-site.mjs checks. */
 const siteOnly = /^docs\/(?!README)[^/]+$/;
 
@@ -26,7 +29,13 @@ export function markdownProblems(file, text) {
   const deadLinks = [...text.matchAll(links)]
     .filter(({ groups: { link } }) => link !== undefined && !hasTarget(file, link))
     .map(({ 0: link, index }) => ({ index, message: `the link ${link} has no target in the repository` }));
-  return [...siteSyntax, ...deadLinks, ...outdatedCopies(file, text)];
+  return [
+    ...siteSyntax,
+    ...deadLinks,
+    ...outdatedCopies(file, text),
+    ...missingInstalls(text),
+    ...longCells(withoutCode),
+  ];
 }
 
 /** Returns the text of a Markdown file with all its copies renewed. Throws if a source is missing. */
@@ -82,6 +91,22 @@ function outdatedCopies(file, text) {
       return [{ index, message: error.message }];
     }
   });
+}
+
+function missingInstalls(text) {
+  const installed = (text.match(/(?<=npm install )[^`#\n]*/g) ?? []).flatMap((names) => names.split(' '));
+  return [...text.matchAll(importedPackages)]
+    .filter(({ groups: { name } }) => !installed.includes(name))
+    .map(({ groups: { name }, index }) => ({ index, message: `the page must say "npm install ${name}"` }));
+}
+
+function longCells(text) {
+  const written = text.replace(generatedParts, (part) => ' '.repeat(part.length));
+  const cellsOf = (row) => row.replace(/`[^`]*`/g, 'code').split(/(?<!\\)\|/);
+  const sentencesOf = (cell) => cell.trim().split(/[.?!][*)"]* +/);
+  return [...written.matchAll(/^ *\|.*/gm)]
+    .filter(([row]) => cellsOf(row).some((cell) => sentencesOf(cell).length > 2))
+    .map(({ index }) => ({ index, message: 'a cell has three sentences: explain the row below the table' }));
 }
 
 /** Returns a file, or the lines between `#region NAME` and `#endregion NAME` in it, without markers. */

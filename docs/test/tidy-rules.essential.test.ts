@@ -24,6 +24,8 @@ const violations = [
   ['docs/syntax.md', '::: tip', ['only VitePress']],
   ['docs/copy.md', '<!-- copy ../package.json -->\n```\nold\n```', ['differs from']],
   ['docs/marker.md', '<!-- copy ../package.json -->\n', ['must follow the marker']],
+  ['docs/import.md', "import { a } from '@a/b/c';\n`npm install @a/bc`", ['must say "npm install @a/b"']],
+  ['docs/cell.md', '| One. Two. Three |', ['three sentences']],
   ['docs/guide/README.md', '', ['has no link to docs/guide/unlisted.md']],
   ['.config/README.md', '', ['has no line about tidy.mjs']],
   ['package.json', '{"engines":{"node":">=26"},"dependencies":{}}', ['must equal those of']],
@@ -59,6 +61,8 @@ const correctFiles = {
   '.gitignore': 'node_modules/\n',
   'apps/cluster/package.json': '{}',
   'docs/guide/unlisted.md': '',
+  'docs/installs.md': "`npm install --save-dev a b`\nimport 'b/c';\nimport 'node:fs';\nimport './d.js';",
+  'docs/table.md': '| One. Two. | Three, with `a. b. c` |',
   'packages/raft/src/types.ts': 'interface AOptions { a?: Promise<void> | undefined; token?: string }',
 };
 let lines: string[];
