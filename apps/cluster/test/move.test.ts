@@ -59,7 +59,7 @@ test('a running application moves by one command and a change from embed to conn
   const [etcd, { data, port, peers, source }] = await Promise.all([startEtcd(), cluster()]);
   const before = await fs.readFile(new URL('examples/move-to-etcd.js', docs), 'utf8');
   const [lines = ''] =
-    /^const client = synod.connect.*\n.*/m.exec(
+    /^const client = synod.connect.*?(?=^```)/ms.exec(
       await fs.readFile(new URL('guide/move-to-etcd.md', docs), 'utf8'),
     ) ?? [];
   // The first member in the list is down.
