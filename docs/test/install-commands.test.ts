@@ -19,7 +19,7 @@ it.runIf(/nothing is published/i.test(read('getting-started'))).each([
   ['deployment', 'npm run install-into -- ../my-app cluster\n'],
   ['running-a-cluster', 'alias synod='],
   ['etcd-api', '../my-app etcd-server --save-dev\nnpm install --prefix ../my-app etcd3 vitest --save-dev\n'],
-  ['upgrades', 'SYNOD_RECORD_RELEASE'],
+  ['../contributing/changing-formats', 'SYNOD_RECORD_RELEASE'],
   ['tutorial', '../my-app synod\nnpm run install-into -- ../my-app simulator --save-dev\n'],
 ])('the guide %s offers to copy only commands that work', async (name, working) => {
   const copied = await copiedFrom(name);
