@@ -3,6 +3,7 @@ import { defineConfig } from 'vitepress';
 import { anchorOf } from '../../.config/markdown.mjs';
 import { codeThemes, colours, footer, headerLinks, logo } from '../brand.js';
 import { writePackagePages } from '../package-pages.js';
+import { withoutUnusedFonts } from './fonts.js';
 import { showWorkingInstall } from './install-commands.js';
 import { translateLinks, translateTagline, wrapPremiseLinks } from './links.js';
 import { notices } from './notices.js';
@@ -51,6 +52,7 @@ export default defineConfig({
   },
   vite: {
     plugins: [referenceInSearch(), noExcerptsOfReference(), notices()],
+    css: { postcss: { plugins: [withoutUnusedFonts] } },
     // The playground is compiled from the sources of the packages.
     resolve: { conditions: ['@synod/source'] },
     // The search index is a single file, which a browser loads with the first search.
