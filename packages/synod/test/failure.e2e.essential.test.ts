@@ -53,7 +53,7 @@ it.concurrent('a diverged node warns, and lets the process live', async () => {
   expect(await run('openSystemNode', 'diverged')).toMatchObject({
     code: 0,
     stdout: 'lives\n',
-    stderr: expect.stringMatching(/SynodWarning: the state of n3 .*keep it running, because it still votes/),
+    stderr: expect.stringMatching(/SynodWarning: the state of n3 .*Keep the node running .* it still votes/),
   });
 });
 
