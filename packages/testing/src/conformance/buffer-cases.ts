@@ -27,7 +27,10 @@ function resultOf(engine: Engine, seed: number): string {
   const cluster = clusterWithLeader(engine);
   for (let round = 0; round < 30; round++) {
     const id = `n${random.integer(1, 4)}`;
-    const commands = [0, 1, 2].map((position) => `${round}.${position}`.padEnd(random.integer(1, 200), '.'));
+    // An engine may treat bytes differently once it holds many of them.
+    const commands = [200, 200, 4000].map((lengthMax, position) =>
+      `${round}.${position}`.padEnd(random.integer(1, lengthMax), '.'),
+    );
     for (const leader of cluster.leaders()) cluster.propose(leader, ...commands);
     if (random.chance(0.2)) cluster.isolate(id);
     else if (random.chance(0.5)) cluster.heal();
