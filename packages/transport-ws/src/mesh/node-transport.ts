@@ -7,6 +7,7 @@ import { WebSocket } from 'ws';
 import { isBun } from '../sockets/is-bun.js';
 import { Listener } from '../sockets/listener/listener.js';
 import type { PendingHandshakes } from '../sockets/listener/listener-limits.js';
+import { reusedMemory } from '../sockets/reused-memory.js';
 import { socketOptions } from '../sockets/socket-options.js';
 import { peerExpiryMs } from '../sockets/tls/peer-certificate.js';
 import { TlsIdentity } from '../sockets/tls/transport-tls.js';
@@ -33,7 +34,11 @@ import type { WebSocketTransport } from './transport-contract.js';
  * ```
  */
 export function createWebSocketTransport(options: WebSocketTransportOptions): WebSocketTransport {
-  const settings: TransportSettings = { ...parseOptions(options), handlerContext: new AsyncLocalStorage() };
+  const settings: TransportSettings = {
+    ...parseOptions(options),
+    handlerContext: new AsyncLocalStorage(),
+    keepsMessages: !isBun,
+  };
   if (isBun && options.tls !== undefined)
     throw new InvalidArgumentError(
       'tls is given, but on Bun the transport cannot verify the certificates of peers: use Node.js, or a token and a proxy that ends TLS',
@@ -47,6 +52,7 @@ export function createWebSocketTransport(options: WebSocketTransportOptions): We
   checkTokenIsNoPath(options.token ?? [], 'token', emitWarning);
   return new SocketTransport(settings, options.peers, {
     afterTurn,
+    memory: isBun ? undefined : reusedMemory,
     tls,
     peerExpiryMs,
     isUnprotected: checkExposure(options, settings),

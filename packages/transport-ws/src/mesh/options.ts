@@ -180,6 +180,8 @@ export interface TransportSettings
   readonly reconnect: Resolved<ReconnectOptions>;
   readonly onRequest: HttpHandler | undefined;
   readonly pacing: InputPacing | undefined;
+  /** Whether the sockets never reuse the memory of a received message, so that long bytes in it need no copy. */
+  readonly keepsMessages?: boolean | undefined;
   /** Receives the events. Never throws. */
   readonly onEvent: (event: TransportEvent) => void;
   /** Calls the user's functions. */

@@ -18,14 +18,11 @@ import type { ExchangeLink, PushResult } from '../../calls/exchange-link.js';
 import type { ExchangeSettings } from '../../calls/exchange-settings.js';
 import type { HeapAccount } from '../../calls/heap-account.js';
 import { payloadBytes, writePayload } from '../../calls/payload.js';
+import type { MessageMemory } from '../../sockets/message-memory.js';
 import type { LinkLimits } from './link-handshake.js';
 
 /** The functions that differ between Node.js and browsers. */
-export interface LinkPlatform {
-  /** Returns memory for a message. It need not be filled with zeros. */
-  allocate(length: number): Uint8Array;
-  /** Takes back the memory of a message that has been written. */
-  release?(message: Uint8Array): void;
+export interface LinkPlatform extends MessageMemory {
   /** Calls a function once the code that is running has had the chance to queue more items. */
   afterTurn(callback: () => void): void;
 }

@@ -54,7 +54,8 @@ export class BatchReader {
    * @throws DecodeError when the next bytes are not a valid batch item.
    */
   next(): Uint8Array | undefined {
-    if (this.#reader.remaining === 0) return undefined;
+    // Negative if a handler has transferred the last payload, and with it the message, to a worker.
+    if (this.#reader.remaining <= 0) return undefined;
     this.tag = this.#reader.u8();
     if (this.kind === frameKind.batch && this.tag !== payloadTag)
       throw new DecodeError(`the tag of a payload is ${this.tag}: it must be ${payloadTag}`);

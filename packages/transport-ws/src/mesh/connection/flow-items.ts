@@ -14,7 +14,8 @@
  * ```
  */
 import { ByteWriter, DecodeError } from '@synod/core';
-import { beginFrame, endFrame } from '@synod/integrity';
+import { beginFrame, endFrame, frameOverheadBytes, openFrame } from '@synod/integrity';
+import { freshMemory, type MessageMemory } from '../../sockets/message-memory.js';
 import { flowFrameKind } from './batch.js';
 
 /** Tag of each type of item. */
@@ -41,15 +42,20 @@ export function receiptFrame(marks: number): Uint8Array {
 }
 
 /** Returns the frame that carries a piece of a longer frame. */
-export function pieceFrame(lane: number, bytes: Uint8Array, isLast: boolean): Uint8Array {
-  const writer = begin(isLast ? flowTag.lastPiece : flowTag.piece, 1 + bytes.length);
+export function pieceFrame(
+  lane: number,
+  bytes: Uint8Array,
+  isLast: boolean,
+  memory: MessageMemory,
+): Uint8Array {
+  const writer = begin(isLast ? flowTag.lastPiece : flowTag.piece, 1 + bytes.length, memory);
   writer.u8(lane);
   writer.raw(bytes);
   return seal(writer);
 }
 
-function begin(tag: number, bodyBytes: number): ByteWriter {
-  const writer = new ByteWriter(headBytesMax + bodyBytes);
+function begin(tag: number, bodyBytes: number, memory = freshMemory): ByteWriter {
+  const writer = new ByteWriter(memory.allocate(headBytesMax + bodyBytes));
   beginFrame(writer);
   writer.u8(flowFrameKind);
   writer.u8(tag);
@@ -78,12 +84,25 @@ export class PartialFrames {
    * @throws DecodeError when the lane is unknown, or the frame becomes too long.
    */
   add(body: Uint8Array, isLast: boolean): Uint8Array | undefined {
-    const writer = this.#writers[body[0] ?? -1];
+    const lane = body[0] ?? -1;
+    let writer = this.#writers[lane];
     if (writer === undefined)
       throw new DecodeError(`the lane of a piece is ${body[0]}: it must be below ${windowedLanes.length}`);
     if (writer.length + body.length - 1 > this.#frameBytesMax)
       throw new DecodeError(`the pieces of a frame have more than ${this.#frameBytesMax} bytes`);
-    writer.raw(body.subarray(1));
+    const piece = body.subarray(1);
+    if (writer.length === 0) {
+      writer = new ByteWriter(this.#announcedBytes(piece));
+      this.#writers[lane] = writer;
+    }
+    writer.raw(piece);
     return isLast ? writer.take() : undefined;
+  }
+
+  /** Returns the length of the frame that begins with this piece, if its header is valid, so that no buffer has to grow. */
+  #announcedBytes(piece: Uint8Array): number {
+    if (piece.length < frameOverheadBytes) return 0;
+    const opened = openFrame(piece, 0, { frameBytesMax: this.#frameBytesMax });
+    return opened.type === 'incomplete' ? opened.needed : 0;
   }
 }

@@ -9,6 +9,7 @@ import { BytePool } from '@synod/core/toolkit';
 import { beginFrame, endFrame, frameOverheadBytes } from '@synod/integrity';
 import type { PushResult } from '../../calls/exchange-link.js';
 import { type Payload, payloadBytes, writePayload } from '../../calls/payload.js';
+import { freshMemory, type MessageMemory, shortBytesMax } from '../../sockets/message-memory.js';
 import { batchItemBytes, payloadTag } from './batch.js';
 
 /** A frame that is ready to be sent, or a piece of it. */
@@ -19,6 +20,8 @@ export interface SealedBatch {
   readonly payloads: number;
   /** Which part of the frame the bytes are. */
   readonly part: 'whole' | 'piece' | 'lastPiece';
+  /** The frame that the bytes belong to. */
+  readonly whole: Uint8Array;
 }
 
 const batchHeaderBytes = frameOverheadBytes + 1;
@@ -51,14 +54,17 @@ export class LaneQueue {
   #open: ByteWriter | undefined;
   #openPayloads = 0;
   readonly #pool = new BytePool();
+  readonly #memory: MessageMemory;
   #capacityHint = capacityMin;
 
   /**
    * @param frameBytesMax - Maximum size of a frame, in bytes.
    * @param laneBytesMax - Maximum total size of all queued frames, in bytes; at least `frameBytesMax`.
    * @param kind - First payload byte of its frames, which identifies their kind.
+   * @param memory - Provides the memory of long frames.
    */
-  constructor(frameBytesMax: number, laneBytesMax: number, kind: number) {
+  constructor(frameBytesMax: number, laneBytesMax: number, kind: number, memory = freshMemory) {
+    this.#memory = memory;
     this.#frameBytesMax = frameBytesMax;
     this.#laneBytesMax = laneBytesMax;
     this.#roomAtBytes = Math.min(laneBytesMax / 2, laneBytesMax - frameBytesMax);
@@ -104,7 +110,7 @@ export class LaneQueue {
    * @param payload - The bytes, at most {@link payloadBytesMaxOf} long. Copied.
    */
   push(payload: Uint8Array): Exclude<PushResult, 'too-large'> {
-    const writer = this.#roomFor(batchItemBytes(payload.length), 0);
+    const writer = this.#roomFor(batchItemBytes(payload.length), 0, false);
     if (writer === undefined) return 'lane-full';
     writer.u8(payloadTag);
     writer.bytes(payload);
@@ -124,13 +130,16 @@ export class LaneQueue {
     const bodyBytes = head.length + payloadBytes(payload);
     const itemBytes = batchItemBytes(bodyBytes);
     if (batchHeaderBytes + itemBytes > this.#frameBytesMax) return 'too-large';
-    const writer = this.#roomFor(itemBytes, spareBytes);
+    // The receiver may give its user a view of a long item (see `ownBytes`), whose buffer must not show other items.
+    const isAlone = itemBytes > shortBytesMax;
+    const writer = this.#roomFor(itemBytes, spareBytes, isAlone);
     if (writer === undefined) return 'lane-full';
     writer.u8(tag);
     writer.varint(bodyBytes);
     writer.raw(head);
     writePayload(writer, payload);
     this.#added(writer);
+    if (isAlone) this.#sealOpen();
     return 'queued';
   }
 
@@ -143,7 +152,7 @@ export class LaneQueue {
     if (this.#sealed.length === 0) this.#sealOpen();
     const batch = this.#sealed.shift();
     if (batch === undefined) return undefined;
-    const { frame, payloads, part } = batch;
+    const { frame, payloads, part, whole } = batch;
     // A piece is sent in a frame of its own, which must not exceed the peer's limit either.
     const pieceBytes = Math.min(bytesMax, this.#frameBytesMax >> 1);
     if (frame.length <= (part === 'whole' ? bytesMax : pieceBytes)) {
@@ -151,9 +160,9 @@ export class LaneQueue {
       return batch;
     }
     // The rest stays at the front of the queue.
-    this.#sealed.unshift({ frame: frame.subarray(pieceBytes), payloads, part: 'lastPiece' });
+    this.#sealed.unshift({ frame: frame.subarray(pieceBytes), payloads, part: 'lastPiece', whole });
     this.#sealedBytes -= pieceBytes;
-    return { frame: frame.subarray(0, pieceBytes), payloads: 0, part: 'piece' };
+    return { frame: frame.subarray(0, pieceBytes), payloads: 0, part: 'piece', whole };
   }
 
   /** Discards all queued payloads. */
@@ -164,16 +173,20 @@ export class LaneQueue {
     this.#openPayloads = 0;
   }
 
-  /** Returns the frame for an item of this length, or `undefined` when the lane has no room for it. */
-  #roomFor(itemBytes: number, spareBytes: number): ByteWriter | undefined {
+  /**
+   * Returns the frame for an item of this length, or `undefined` when the lane has no room for it.
+   *
+   * @param isAlone - Whether the item gets a frame of its own.
+   */
+  #roomFor(itemBytes: number, spareBytes: number, isAlone: boolean): ByteWriter | undefined {
     const open = this.#open;
-    const fitsOpen = open !== undefined && open.length + itemBytes <= this.#frameBytesMax;
+    const fitsOpen = !isAlone && open !== undefined && open.length + itemBytes <= this.#frameBytesMax;
     const addedBytes = fitsOpen ? itemBytes : itemBytes + batchHeaderBytes;
     if (this.queuedBytes + addedBytes > this.#laneBytesMax + spareBytes) return undefined;
     if (fitsOpen) return open;
     this.#sealOpen();
-    const capacity = Math.max(this.#capacityHint, batchHeaderBytes + itemBytes);
-    this.#open = new ByteWriter(this.#pool.allocate(capacity));
+    const capacity = Math.max(isAlone ? 0 : this.#capacityHint, batchHeaderBytes + itemBytes);
+    this.#open = new ByteWriter((capacity > shortBytesMax ? this.#memory : this.#pool).allocate(capacity));
     beginFrame(this.#open);
     this.#open.u8(this.#kind);
     return this.#open;
@@ -189,11 +202,13 @@ export class LaneQueue {
     if (writer === undefined) return;
     endFrame(writer, 0);
     const frame = writer.take();
-    this.#sealed.push({ frame, payloads: this.#openPayloads, part: 'whole' });
+    this.#sealed.push({ frame, payloads: this.#openPayloads, part: 'whole', whole: frame });
     this.#sealedBytes += frame.length;
+    const isOneLongPayload = this.#openPayloads === 1 && frame.length > shortBytesMax;
     this.#open = undefined;
     this.#openPayloads = 0;
-    // Frames of one connection tend to have similar sizes. A buffer that is 25% larger than the last frame rarely has
+    if (isOneLongPayload) return;
+    // Batches of one connection tend to have similar sizes. A buffer that is 25% larger than the last one rarely has
     // to grow.
     this.#capacityHint = Math.min(
       Math.max(capacityMin, frame.length + (frame.length >> 2)),

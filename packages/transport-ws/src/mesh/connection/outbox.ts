@@ -14,13 +14,14 @@
 import { ByteWriter, type Clock, type Lane } from '@synod/core';
 import { type ExchangeItem, itemTag, writeItemHead } from '../../calls/exchange-items.js';
 import type { PushResult } from '../../calls/exchange-link.js';
+import { freshMemory, type MessageMemory } from '../../sockets/message-memory.js';
 import type { DropReason } from '../events.js';
 import { frameKind } from '../handshake/handshake-frames.js';
 import type { TransportLimits } from '../options.js';
 import type { TransportCounters } from '../transport-stats.js';
 import { exchangeFrameKind } from './batch.js';
 import { markFrame, pieceFrame, receiptFrame, windowedLanes } from './flow-items.js';
-import { LaneQueue } from './lane-queue.js';
+import { LaneQueue, type SealedBatch } from './lane-queue.js';
 import type { PeerSocket, Platform } from './peer-socket.js';
 import { SendWindow } from './send-window.js';
 
@@ -40,6 +41,7 @@ export class Outbox {
   onSent: (() => void) | undefined;
   readonly #socket: PeerSocket;
   readonly #platform: Platform;
+  readonly #memory: MessageMemory;
   readonly #counters: TransportCounters;
   readonly #socketBytesMax: number;
   readonly #lanes: Readonly<Record<OutboxLane, LaneQueue>>;
@@ -65,7 +67,7 @@ export class Outbox {
 
   /**
    * @param socket - The socket to write to.
-   * @param platform - Schedules callbacks at the end of a turn of the event loop.
+   * @param platform - Schedules callbacks at the end of a turn of the event loop, and provides memory.
    * @param settings - The clock, and the limits of the lanes and the socket.
    * @param counters - Counters to update.
    */
@@ -78,15 +80,18 @@ export class Outbox {
     this.#window = new SendWindow(clock);
     this.#socket = socket;
     this.#platform = platform;
+    this.#memory = platform.memory ?? freshMemory;
     this.#counters = counters;
     this.#socketBytesMax = limits.socketBytesMax;
     const { frameBytesMax, protocolLaneBytesMax, snapshotLaneBytesMax, callLaneBytesMax } = limits;
+    const lane = (bytesMax: number, kind: number) =>
+      new LaneQueue(frameBytesMax, bytesMax, kind, this.#memory);
     this.#lanes = {
-      protocol: new LaneQueue(frameBytesMax, protocolLaneBytesMax, frameKind.batch),
-      log: new LaneQueue(frameBytesMax, protocolLaneBytesMax, frameKind.batch),
-      request: new LaneQueue(frameBytesMax, protocolLaneBytesMax, frameKind.batch),
-      calls: new LaneQueue(frameBytesMax, callLaneBytesMax, exchangeFrameKind),
-      snapshot: new LaneQueue(frameBytesMax, snapshotLaneBytesMax, frameKind.batch),
+      protocol: lane(protocolLaneBytesMax, frameKind.batch),
+      log: lane(protocolLaneBytesMax, frameKind.batch),
+      request: lane(protocolLaneBytesMax, frameKind.batch),
+      calls: lane(callLaneBytesMax, exchangeFrameKind),
+      snapshot: lane(snapshotLaneBytesMax, frameKind.batch),
     };
     this.#windowed = windowedLanes.map((name) => ({ name, lane: this.#lanes[name] }));
   }
@@ -219,8 +224,10 @@ export class Outbox {
       if (lane.empty) continue;
       window.update();
       while (!lane.empty && window.isOpen && this.#hasRoom) {
-        window.sent(this.#sendFrom(name, lane, window.pieceBytesMax));
-        if (window.needsMark) this.#sendMark();
+        const sent = this.#sendFrom(name, lane, window.pieceBytesMax);
+        window.sent(sent?.frame.length ?? 0);
+        // Without a mark, the end of a long frame would still fill the window after a pause, and cost a round trip.
+        if (window.needsMark || sent?.part === 'lastPiece') this.#sendMark();
       }
       // If `update` shrank the window, it may be full although the loop sent nothing. Earlier bytes may then still need
       // a mark, so that the peer's receipt reopens the window.
@@ -233,10 +240,10 @@ export class Outbox {
     this.#socket.send(markFrame(), this.#onAccepted);
   }
 
-  /** Sends the next frame of a lane, or a piece of it. Returns the number of bytes that have left the lane. */
-  #sendFrom(name: OutboxLane, lane: LaneQueue, bytesMax?: number): number {
+  /** Sends the next frame of a lane, or a piece of it. Returns what has left the lane. */
+  #sendFrom(name: OutboxLane, lane: LaneQueue, bytesMax?: number): SealedBatch | undefined {
     const batch = lane.take(bytesMax);
-    if (batch === undefined) return 0;
+    if (batch === undefined) return undefined;
     const { frame, part } = batch;
     const payloads = name === 'calls' ? 0 : batch.payloads;
     this.#counters.payloadsSent += payloads;
@@ -244,13 +251,18 @@ export class Outbox {
     if (part !== 'piece') this.#counters.framesSent++;
     this.#counters.bytesSent += frame.length;
     const isWhole = name === 'protocol' || part === 'whole';
-    const message = isWhole ? frame : pieceFrame(windowedLanes.indexOf(name), frame, part === 'lastPiece');
+    const message = isWhole
+      ? frame
+      : pieceFrame(windowedLanes.indexOf(name), frame, part === 'lastPiece', this.#memory);
+    // Pieces are sent as copies, so the socket never sees their frame.
+    if (part === 'lastPiece') this.#memory.release?.(batch.whole);
     this.#socket.send(message, (error) => {
       // Node.js reports no error for the write that was in progress when the socket was destroyed.
       if (error || this.tcp?.destroyed) this.#counters.payloadsLost += payloads;
+      else this.#memory.release?.(message);
       this.#onAccepted();
     });
-    return frame.length;
+    return batch;
   }
 
   #notifyWaiting(): void {

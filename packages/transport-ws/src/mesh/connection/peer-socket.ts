@@ -7,6 +7,7 @@ import type { NodeId } from '@synod/core';
 import type { RejectReason } from '../../sockets/events.js';
 import type { RemoteEnd, TlsFailure, TransportListener } from '../../sockets/listener/listener-contract.js';
 import type { PendingHandshakes } from '../../sockets/listener/listener-limits.js';
+import type { MessageMemory } from '../../sockets/message-memory.js';
 import type { TlsIdentity } from '../../sockets/tls/transport-tls.js';
 import type { TokenProof } from '../handshake/token-proof.js';
 
@@ -70,6 +71,8 @@ export interface Platform {
   readonly isUnprotected?: boolean;
   /** Calls a function at the end of the current turn of the event loop. */
   afterTurn(callback: () => void): void;
+  /** Provides the memory of long frames. By default, none is reused. */
+  readonly memory?: MessageMemory | undefined;
   /** This node's keys and certificates. With them, all addresses must begin with `wss://`. */
   readonly tls?: TlsIdentity | undefined;
   /**

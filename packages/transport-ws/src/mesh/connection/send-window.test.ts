@@ -1,4 +1,5 @@
 import { DecodeError } from '@synod/core';
+import { sealFrame } from '@synod/integrity';
 import { describe, expect, it } from 'vitest';
 import { PartialFrames } from './flow-items.js';
 import { SendWindow } from './send-window.js';
@@ -16,6 +17,32 @@ class Sender {
   finish(): void {
     this.#confirmed += this.#receiptsMs.splice(0).length;
     this.window.confirm(this.#confirmed);
+  }
+
+  /** Waits for each outstanding receipt. */
+  drain(): void {
+    for (const atMs of this.#receiptsMs.splice(0)) {
+      this.nowMs = Math.max(this.nowMs, atMs);
+      this.window.confirm(++this.#confirmed);
+    }
+  }
+
+  /** Fills the window, and has all of it confirmed after some time. Returns the bytes sent. */
+  sendAndConfirm(tookMs: number): number {
+    const { window } = this;
+    let bytes = 0;
+    window.update();
+    while (window.isOpen || window.needsMark) {
+      if (window.needsMark) {
+        window.marked();
+        this.#receiptsMs.push(this.nowMs + tookMs);
+        continue;
+      }
+      bytes += window.pieceBytesMax;
+      window.sent(window.pieceBytesMax);
+    }
+    this.drain();
+    return bytes;
   }
 
   /** Sends for some time. Returns the share of the link's rate that was used, and the longest queue. */
@@ -172,7 +199,69 @@ describe('the send window', () => {
   });
 });
 
+describe('the send window after a pause', () => {
+  const fastBytesPerMs = 125_000;
+
+  /** Returns a sender that has filled a fast link with a round trip of 1 ms, and then paused. */
+  function pausedSender(pauseMs: number): Sender {
+    const sender = new Sender();
+    sender.run(300, fastBytesPerMs, 1);
+    sender.drain();
+    sender.nowMs += pauseMs;
+    return sender;
+  }
+
+  it.each([120, 5000])(
+    'of %d ms sends a mebibyte within two round trips, if the link is as fast as before',
+    (ms) => {
+      const sender = pausedSender(ms);
+      expect(sender.sendAndConfirm(1) + sender.sendAndConfirm(1)).toBeGreaterThan(2 ** 20);
+    },
+  );
+
+  it.each([125, 1250, 12_500])('keeps the queue short, if the link has slowed to %d kB/s', (rate) => {
+    expect(pausedSender(120).run(5000, rate, 1).queueMs).toBeLessThan(300);
+  });
+
+  it.each([
+    ['has never carried more', () => new Sender()],
+    ['carried more only long ago', () => pausedSender(11_000)],
+    [
+      'has been slow since it carried more',
+      () => {
+        const sender = pausedSender(120);
+        sender.run(1000, 125, 1);
+        sender.drain();
+        sender.nowMs += 120;
+        return sender;
+      },
+    ],
+  ])('does not take a short burst for the rate of a link that %s', (_, create) => {
+    const sender = create();
+    sender.sendAndConfirm(1);
+    expect(sender.sendAndConfirm(1)).toBeLessThan(64 * 1024);
+  });
+
+  it('does not take bytes from before the pause for a fast burst', () => {
+    const sender = pausedSender(0);
+    sender.window.update();
+    sender.window.sent(100_000);
+    sender.nowMs += 120;
+    expect(sender.sendAndConfirm(1)).toBe(0);
+    expect(sender.sendAndConfirm(1)).toBeLessThan(128 * 1024);
+  });
+});
+
 describe('the pieces of a frame', () => {
+  it('are joined in a buffer that holds only the frame', () => {
+    const frames = new PartialFrames(4096);
+    const frame = sealFrame(new Uint8Array(1000).fill(7));
+    frames.add(Uint8Array.of(0, ...frame.subarray(0, 700)), false);
+    const joined = frames.add(Uint8Array.of(0, ...frame.subarray(700)), true);
+    expect(joined).toEqual(frame);
+    expect(joined?.buffer.byteLength).toBe(frame.length);
+  });
+
   it('are refused beyond the limit of a frame, and without a known lane', () => {
     const frames = new PartialFrames(4);
     expect(frames.add(Uint8Array.of(0, 1, 2, 3), false)).toBeUndefined();
