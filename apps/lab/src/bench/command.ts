@@ -6,6 +6,7 @@ import { Command } from 'commander';
 import { parseSeconds, someOf } from '../flags.js';
 import { alignedTable, type Row } from '../measuring.js';
 import { callPeers, compareCalls } from './calls/compare-calls.js';
+import { compareResults } from './calls/compare-results.js';
 import { measureEmbedded } from './embedded.js';
 import { measureEngines } from './engine.js';
 import { measureBesideEtcd, measureLargeStore } from './etcd.js';
@@ -78,6 +79,10 @@ const parts: Readonly<Record<string, Part>> = {
     title: 'Transport: messages in one direction between two processes, over loopback',
     measure: async (options) => [await measureTransport(options)],
   },
+  results: {
+    title: 'Results of calls in the mesh, and replies over bare `ws`: processor time of both ends',
+    measure: async (options) => [await compareResults(options)],
+  },
   core: withPeers('core', core),
   raft: withPeers('raft', raft),
   paxos: withPeers('paxos', paxos),
@@ -113,7 +118,10 @@ export const command = new Command('bench')
   .option('--only <parts>', `comma-separated: ${names.join(', ')}`, someOf(names), defaultNames)
   .option('--data <dir>', 'directory for durable data, on the disk to measure', os.tmpdir())
   .option('--etcd <program>', 'the etcd to compare with (default: the one in the PATH, if any)')
-  .option('--rows <texts...>', 'in growth and calls: only the rows whose names contain one of the texts')
+  .option(
+    '--rows <texts...>',
+    'in growth, transport, results, calls and the comparisons of core, raft, paxos, integrity and balancer: only the rows whose names contain one of the texts',
+  )
   .option('--out <file>', 'also writes the tables to a file, as Markdown')
   .option('--json <file>', 'also writes the results to a file')
   .addHelpText('after', '\nExample:\n  $ npm run bench -- --only engine,embedded --seconds 5')

@@ -8,8 +8,16 @@ export interface BenchOptions {
   readonly durationMs: number;
   /** The program `etcd`, if the user has named one. */
   readonly etcd?: string | undefined;
-  /** `growth` and `calls` measure only the rows whose names contain one of these texts. Default: all. */
+  /** Selects the rows whose names contain one of these texts, in the benchmarks that name their rows. Default: all. */
   readonly rows?: readonly string[] | undefined;
+}
+
+/** Returns the entries of the rows that the user has selected. */
+export function selectedRows<Case>(
+  byName: Readonly<Record<string, Case>>,
+  { rows }: BenchOptions,
+): [name: string, Case][] {
+  return Object.entries(byName).filter(([name]) => rows?.some((text) => name.includes(text)) ?? true);
 }
 
 /** The results of one candidate (one of the implementations being compared) over all rounds. */

@@ -6,34 +6,34 @@
 import { fileURLToPath } from 'node:url';
 import { killSubprocesses, Subprocess } from '@synod/testing/internal/processes';
 import { type Row, times } from '../measuring.js';
-import { type BenchOptions, takeTurns } from './harness.js';
+import { type BenchOptions, selectedRows, takeTurns } from './harness.js';
 import type { Flood, FloodFigures, WireName } from './transport-process.js';
 
 const rounds = 5;
 const wires: readonly WireName[] = ['ws', 'ws with batching', '@synod/transport-ws', 'socket.io'];
-const loads = [
-  { messageBytes: 100, burst: 512 },
-  { messageBytes: 100, burst: 1 },
-  { messageBytes: 64 * 1024, burst: 16 },
-];
+const loads = {
+  '100 B, 512 in each turn of the event loop': { messageBytes: 100, burst: 512 },
+  '100 B, one in each turn': { messageBytes: 100, burst: 1 },
+  '64 KiB, 16 in each turn': { messageBytes: 64 * 1024, burst: 16 },
+};
 
 /** Measures the transports with small and large messages. */
-export async function measureTransport({ durationMs }: BenchOptions): Promise<Row[]> {
+export async function measureTransport(options: BenchOptions): Promise<Row[]> {
   const rows: Row[] = [];
-  for (const load of loads) {
+  for (const [messages, load] of selectedRows(loads, options)) {
     const results = await takeTurns(wires, rounds, async (wire) => {
       const port = await answerOf<number>(wire);
-      const flood = { port, durationMs: durationMs / rounds, ...load };
+      const flood = { port, durationMs: options.durationMs / rounds, ...load };
       return await answerOf<FloodFigures>(wire, flood).finally(killSubprocesses);
     });
     for (const { candidate, median, ofFirst } of results)
       rows.push({
-        bytes: load.messageBytes,
-        'messages per event loop turn': load.burst,
+        messages,
         transport: candidate,
         'messages/s': median((round) => round.messagesPerSecond),
         '/ peer': times(ofFirst((round) => round.messagesPerSecond)),
         'CPU µs/message': median((round) => round.processorUsPerMessage),
+        'CPU / peer': times(ofFirst((round) => round.processorUsPerMessage)),
       });
   }
   return rows;

@@ -4,8 +4,9 @@
  * job, the client first works at that for a moment.
  */
 import { createInterface } from 'node:readline';
-import { type Job, jobs } from './jobs.js';
-import { birpc, capnWeb, orpc, socketIo, trpc } from './peers.js';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Job, jobs, resultJobs } from './jobs.js';
+import { bareWs, birpc, capnWeb, orpc, socketIo, trpc } from './peers.js';
 import { clientAndServer, mesh } from './synod.js';
 
 const candidates = {
@@ -16,6 +17,7 @@ const candidates = {
   oRPC: orpc,
   "Cap'n Web": capnWeb,
   'Synod mesh': mesh,
+  ws: bareWs,
 };
 
 /** The libraries that can be measured. */
@@ -28,6 +30,9 @@ export interface Totals {
 }
 
 const sliceMs = 50;
+/** A job with pauses does this many operations at a time, so that each round has several garbage collections. */
+const pausedOperations = 16;
+const allJobs = { ...jobs, ...resultJobs };
 
 const [name, role, port] = process.argv.slice(2);
 const candidate = candidates[name as CandidateName]();
@@ -38,7 +43,7 @@ let operations = 0;
 if (role === 'server') await candidate.serve(Number(port));
 for await (const line of createInterface(process.stdin)) {
   const [number, ...title] = line.split(' ');
-  const job = jobs[title.join(' ')];
+  const job = allJobs[title.join(' ')];
   if (job !== undefined) await workAt(job);
   const { user, system } = process.cpuUsage();
   const totals: Totals = { processorUs: user + system, operations };
@@ -47,6 +52,10 @@ for await (const line of createInterface(process.stdin)) {
 
 async function workAt(job: Job): Promise<void> {
   const operate = await prepared.getOrInsertComputed(job, () => job.prepare(connect));
+  if (job.pauseMs !== undefined) {
+    for (let done = 0; done < pausedOperations; done++, operations++) await sleep(job.pauseMs).then(operate);
+    return;
+  }
   let isOver = false;
   setTimeout(() => (isOver = true), sliceMs);
   const loop = async (): Promise<void> => {

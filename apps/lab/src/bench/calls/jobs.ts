@@ -9,6 +9,8 @@ export interface Job {
   readonly units?: number;
   /** Whether the job sends changes to subscribers. Only the server's processor time is then reported. */
   readonly isFanOut?: true;
+  /** Idle time before each operation, in milliseconds. Default: none. */
+  readonly pauseMs?: number;
   /** Connects, and returns the function that does one operation. */
   prepare(connect: Connect): Promise<() => Promise<unknown>>;
 }
@@ -24,13 +26,39 @@ export const jobs: Readonly<Record<string, Job>> = {
   'a result of 10 kB of JSON': calling('records', 'plain'),
   'the same, with one `undefined`': calling('records', 'undefined'),
   'the same, with 90 dates': calling('records', 'dates'),
-  'a result of 1 MiB of bytes': calling('bytes'),
+  'a result of 1 MiB of bytes': calling('bytes', 2 ** 20),
   'a streamed item of 100 B': streaming('items', 1000),
   'a streamed item of 64 KiB': streaming('chunks', 100),
   'a change of 100 B to 100 clients': fanningOut({ size: 'small', count: 1 }),
   'a change of 10 kB to 100 clients': fanningOut({ size: 'large', count: 1 }),
   '16 changes of 100 B at once to 100 clients': fanningOut({ size: 'small', count: 16 }),
 };
+
+/** Longer than the time for which the mesh's send window counts a confirmation. */
+const pauseMs = 120;
+
+/** The jobs that compare the mesh with bare `ws`, by title. */
+export const resultJobs: Readonly<Record<string, Job>> = {
+  '256 B in a series': fetching(256),
+  '256 B after a pause': { ...fetching(256), pauseMs },
+  '64 KiB in a series': fetching(2 ** 16),
+  '64 KiB after a pause': { ...fetching(2 ** 16), pauseMs },
+  '1 MiB in a series': fetching(2 ** 20),
+  '1 MiB after a pause': { ...fetching(2 ** 20), pauseMs },
+};
+
+function fetching(length: number): Job {
+  return {
+    async prepare(connect) {
+      const client = await connect(true);
+      return async () => {
+        const result = await client.call('bytes', length);
+        if (!(result instanceof Uint8Array) || result.length !== length)
+          throw new Error(`the result does not have ${length} bytes`);
+      };
+    },
+  };
+}
 
 function calling(method: Parameters<Client['call']>[0], input?: unknown): Job {
   return {

@@ -4,12 +4,31 @@ import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import * as path from 'node:path';
 import { deserialize, serialize } from 'node:v8';
-import { Server } from 'socket.io';
-import { io } from 'socket.io-client';
 import { WebSocket, WebSocketServer } from 'ws';
 import { type Candidate, calls, publishing, readAll, streams } from './service.js';
 
 const loadPeer = createRequire(path.resolve('package.json'));
+
+/** `ws` alone, which serves only the method `bytes`, one call at a time. A request is the length as text. */
+export function bareWs(): Candidate {
+  return {
+    serve: (port) =>
+      listen(port, (socket) => socket.on('message', (length) => socket.send(calls.bytes(Number(length))))),
+    async connect(port) {
+      const socket = await openSocket(port);
+      let onReply = (_reply: unknown): void => {};
+      socket.on('message', (reply) => onReply(reply));
+      return {
+        call: (_, length) =>
+          new Promise((resolve) => {
+            onReply = resolve;
+            socket.send(String(length));
+          }),
+        stream: () => Promise.reject(new Error('bare ws has no streams')),
+      };
+    },
+  };
+}
 
 /** birpc over `ws`. Its user chooses the encoding: JSON, and for bytes that of `node:v8`. */
 export function birpc(): Candidate {
@@ -53,10 +72,11 @@ export function birpc(): Candidate {
   };
 }
 
-/** socket.io, without HTTP polling. Changes go to a room. */
+/** socket.io, without HTTP polling. Changes go to a room. It is imported on demand, to keep other candidates' heaps small. */
 export function socketIo(): Candidate {
   return {
-    serve(port) {
+    async serve(port) {
+      const { Server } = await import('socket.io');
       const http = createServer().listen(port, '127.0.0.1');
       const server = new Server(http);
       const publish = publishing((change) => server.to('all').emit('item', change));
@@ -77,6 +97,7 @@ export function socketIo(): Candidate {
       return once(http, 'listening');
     },
     async connect(port) {
+      const { io } = await import('socket.io-client');
       const socket = io(`ws://127.0.0.1:${port}`, { transports: ['websocket'], forceNew: true });
       return {
         call: (method, input) => socket.emitWithAck(method, input),
@@ -141,7 +162,7 @@ export function orpc(): Candidate {
       const methods = {
         ...calls,
         ...streams,
-        bytes: () => new Blob([calls.bytes()]),
+        bytes: (length: number) => new Blob([calls.bytes(length)]),
         chunks: (count: number) => ReadableStream.from(streams.chunks(count)),
         publish,
         changes,
@@ -155,7 +176,7 @@ export function orpc(): Candidate {
       const remote = loadPeer('@orpc/client').createORPCClient(new RPCLink({ connect: () => socket }));
       return {
         call: (method, input) =>
-          method === 'bytes' ? remote.bytes().then((blob: Blob) => blob.bytes()) : remote[method](input),
+          method === 'bytes' ? remote.bytes(input).then((blob: Blob) => blob.bytes()) : remote[method](input),
         stream: async (method, count, onItem) => readAll(await remote[method](count), onItem),
         subscribe: async (onUpdate) => readAll(await remote.changes(), onUpdate),
       };

@@ -48,7 +48,7 @@ const chunk = mebibyte.slice(0, 2 ** 16);
 export const calls = {
   place: ({ customer, items }: typeof order) => ({ customer, lines: items.length, isAccepted: true }),
   records: (kind: keyof typeof records) => records[kind],
-  bytes: () => mebibyte,
+  bytes: (length: number) => mebibyte.subarray(0, length),
 };
 
 /** The methods that yield items. */

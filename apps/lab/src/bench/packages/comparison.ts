@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import { Subprocess } from '@synod/testing/internal/processes';
 import { build } from 'esbuild';
 import { type Row, times } from '../../measuring.js';
-import { type BenchOptions, nanosecondsEach, takeTurns } from '../harness.js';
+import { type BenchOptions, nanosecondsEach, selectedRows, takeTurns } from '../harness.js';
 
 /** What to compare for one package. */
 export interface Comparison {
@@ -41,7 +41,8 @@ export async function compare(comparison: Comparison, options: BenchOptions): Pr
   const closing = new AbortController();
   try {
     const jobs = await comparison.jobs(createRequire(path.join(cwd, 'package.json')), closing.signal);
-    return [await measureJobs(jobs, options.durationMs), sizes];
+    const selected = Object.fromEntries(selectedRows(jobs, options));
+    return [await measureJobs(selected, options.durationMs), sizes];
   } finally {
     closing.abort();
   }
