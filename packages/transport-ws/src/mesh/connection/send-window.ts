@@ -8,10 +8,8 @@
  * data plus `windowBytesMin` wait in buffers. Adding a constant lets a small window grow relatively faster than a large
  * one, so both directions get a fair share, as in FAST TCP (Wei et al., IEEE/ACM ToN 14(6), 2006).
  *
- * A pause empties the window, because the link may have become slower meanwhile. Doubling it again costs many round
- * trips and pieces. So the window returns to a size that the link has carried in the last seconds, as far as the speed
- * of new receipts supports that size. Neither fact suffices alone: the old size says nothing about the link now, and a
- * traffic shaper lets a short burst pass much faster than its rate.
+ * A pause empties the window, and it must grow again step by step. Fast receipts do not justify a jump to its earlier
+ * size: a traffic shaper lets a short burst pass much faster than its rate, and would then queue seconds of data.
  *
  * If the peer also sends data, its receipts queue behind that data, and arrive late and in bursts. Late receipts
  * suggest a longer round trip, and bursts suggest a faster link. Both errors would enlarge the window. The extra data
@@ -32,8 +30,6 @@ interface Stretch {
 interface SentStretch extends Stretch {
   /** The bytes that were in transit when the mark was sent, including this stretch. */
   readonly bytesInTransit: number;
-  /** The bytes that were sent at the same moment as the mark, ahead of it. */
-  readonly burstBytes: number;
 }
 
 /** The window of an idle connection. It is about TCP's initial window (RFC 6928), and takes 130 ms at 1 Mbit/s. */
@@ -55,10 +51,6 @@ const roundTripAgeMsMax = 10_000;
  * still be inflated by the queued data of other connections.
  */
 const steadyShare = 0.9;
-/** Time for which the window may return to an earlier size, in milliseconds. */
-const peakAgeMsMax = 10_000;
-/** A receipt counts as having taken at least this long, because a coarse clock may show no time at all. */
-const tookMsMin = 0.1;
 
 /** The window of one direction of a connection. */
 export class SendWindow {
@@ -73,12 +65,6 @@ export class SendWindow {
    * because they then arrive in bursts and make the link look faster than it is.
    */
   #recentBytesMax = Number.POSITIVE_INFINITY;
-  /** The highest value of `#recentBytes`, and when it was reached. */
-  #peak: Stretch = { bytes: 0, atMs: 0 };
-  /** The part of the peak that the link carries in `queueMs` at the speed of the latest receipt. */
-  #regainedBytes = 0;
-  /** Bytes that were sent since the last `update`. */
-  #burstBytes = 0;
   #bytesInTransit = 0;
   #unmarkedBytes = 0;
   /** Estimated round-trip time without queueing. Any faster receipt lowers it, but only a measurement can raise it. */
@@ -128,7 +114,7 @@ export class SendWindow {
   }
 
   get #bytesMax(): number {
-    return windowBytesMin + Math.min(Math.max(this.#recentBytes, this.#regainedBytes), this.#recentBytesMax);
+    return windowBytesMin + Math.min(this.#recentBytes, this.#recentBytesMax);
   }
 
   get #markBytes(): number {
@@ -138,8 +124,11 @@ export class SendWindow {
   /** Shrinks the window by forgetting receipts that are too old to show the link's rate. Call it before sending. */
   update(): void {
     const nowMs = this.#now();
-    this.#forgetOldReceipts(nowMs);
-    this.#burstBytes = 0;
+    const oldestMs = nowMs - this.#roundTripMs - queueMs;
+    for (let first = this.#recent[0]; first !== undefined && first.atMs < oldestMs; first = this.#recent[0]) {
+      this.#recentBytes -= first.bytes;
+      this.#recent.shift();
+    }
     const isOutdated = nowMs - this.#measuredSinceMs >= roundTripAgeMsMax;
     if (isOutdated && this.#unconfirmed.length === 0) this.#measurement = 'starting';
   }
@@ -148,7 +137,6 @@ export class SendWindow {
   sent(bytes: number): void {
     this.#bytesInTransit += bytes;
     this.#unmarkedBytes += bytes;
-    this.#burstBytes += bytes;
   }
 
   /** Records that a mark was sent. */
@@ -163,12 +151,7 @@ export class SendWindow {
       this.#measurement = 'draining';
       this.#busyRoundTripMs = Number.POSITIVE_INFINITY;
     }
-    this.#unconfirmed.push({
-      bytes: this.#unmarkedBytes,
-      atMs,
-      bytesInTransit: this.#bytesInTransit,
-      burstBytes: this.#burstBytes,
-    });
+    this.#unconfirmed.push({ bytes: this.#unmarkedBytes, atMs, bytesInTransit: this.#bytesInTransit });
     this.#unmarkedBytes = 0;
   }
 
@@ -192,8 +175,7 @@ export class SendWindow {
     const nowMs = this.#now();
     this.#marksConfirmed = marks;
     if (this.#measurement === 'inTransit') this.#endMeasurement(nowMs - this.#measuredSinceMs);
-    this.#forgetOldReceipts(nowMs);
-    for (const { bytes, atMs, bytesInTransit, burstBytes } of this.#unconfirmed.splice(0, count)) {
+    for (const { bytes, atMs, bytesInTransit } of this.#unconfirmed.splice(0, count)) {
       const tookMs = nowMs - atMs;
       this.#busyRoundTripMs = Math.min(this.#busyRoundTripMs, tookMs);
       this.#roundTripMs = Math.min(this.#roundTripMs, tookMs);
@@ -205,22 +187,7 @@ export class SendWindow {
       this.#recentBytesMax = isLate
         ? Math.floor((bytesInTransit * goalMs) / tookMs)
         : Number.POSITIVE_INFINITY;
-      // A receipt that missed the goal shows that the link no longer carries the peak.
-      const isPeakOutdated = tookMs > goalMs || nowMs - this.#peak.atMs > peakAgeMsMax;
-      if (isPeakOutdated || this.#recentBytes >= this.#peak.bytes)
-        this.#peak = { bytes: this.#recentBytes, atMs: nowMs };
-      const carriedBytes = Math.floor((burstBytes * queueMs) / Math.max(tookMs, tookMsMin));
-      this.#regainedBytes = Math.min(this.#peak.bytes, carriedBytes);
     }
-  }
-
-  #forgetOldReceipts(nowMs: number): void {
-    const oldestMs = nowMs - this.#roundTripMs - queueMs;
-    for (let first = this.#recent[0]; first !== undefined && first.atMs < oldestMs; first = this.#recent[0]) {
-      this.#recentBytes -= first.bytes;
-      this.#recent.shift();
-    }
-    if (this.#recent.length === 0) this.#regainedBytes = 0;
   }
 
   /** Accepts the measured round trip, unless data of the peer or of another connection may have delayed the receipt. */
