@@ -37,6 +37,22 @@ it('keeps a cause that is an object with an error in it', () => {
   expect({ ...Object(copy.cause) }).toMatchObject({ step: 2, error: { code: 'TAKEN' } });
 });
 
+it('keeps errors at any depth of arrays and plain objects', () => {
+  const failures = [{ seat: 1, errors: [taken] }];
+  const expected = [{ seat: 1, errors: [{ code: 'TAKEN' }] }];
+  expect(copyOf(new Error('no trip', { cause: failures })).cause).toMatchObject(expected);
+  expect(Reflect.get(copyOf(Object.assign(new Error('no trip'), { failures })), 'failures')).toMatchObject(
+    expected,
+  );
+  expect(copyOf({ code: 'NO_TRIP', failures })).toMatchObject({ code: 'NO_TRIP', failures: expected });
+});
+
+it('keeps the causes that follow a cycle of plain objects', () => {
+  const cycle: unknown[] = [];
+  cycle.push({ cycle }, cycle);
+  expect(copyOf(new AggregateError([cycle, taken]))).toHaveProperty('errors.1.code', 'TAKEN');
+});
+
 it('gives up on causes that are too large, and leaves no empty error at the end', () => {
   let reads = 0;
   const get = () => `${reads++}`.padEnd(70_000);

@@ -29,13 +29,13 @@ const causeNames = ['cause', 'errors', 'error', 'suppressed'];
 const causeDepth = 2;
 /** What a property that is left out takes of the room for causes. This limits the time for copies that are discarded. */
 const omissionBytes = 1024;
-/** No more elements of an array than this fit in the room for causes. */
+/** How many members of a value are searched for an error. No more than this fit in the room for causes. */
 const membersMax = 4096;
 
 /** Copies a thrown value. Properties that are too large or not plain data are left out. */
 export function copyThrown(thrown: unknown): Thrown {
   const copy = copyOf(thrown, 0, (bytes) => bytes <= propertyBytesMax);
-  const causes = isError(thrown) ? causesOf(thrown) : [];
+  const causes = isError(thrown) || holdsErrors(thrown) ? causesOf(thrown) : [];
   return causes.length === 0 ? copy : { ...copy, causes };
 }
 
@@ -48,7 +48,7 @@ export function restoreThrown(stored: Thrown): unknown {
   return values[0];
 }
 
-function causesOf(thrown: Error): Cause[] {
+function causesOf(thrown: object): Cause[] {
   const causes: Cause[] = [];
   let bytesLeft = propertyBytesMax;
   const fits = (bytes: number) => {
@@ -56,17 +56,16 @@ function causesOf(thrown: Error): Cause[] {
     bytesLeft -= hasRoom ? bytes : omissionBytes;
     return hasRoom;
   };
-  const holders = [{ holder: 0, owner: thrown as object, path: [thrown] as unknown[] }];
+  const holders = [{ holder: 0, owner: thrown, path: [thrown] as unknown[] }];
   try {
     for (const { holder, owner, path } of holders)
       for (const [name, value] of referencesOf(owner)) {
         if (path.includes(value)) continue;
         if (!fits(plainSize({ holder, name, error: {} }))) return causes;
-        const isGroup = holdsErrors(value);
-        const copy = copyOf(isGroup ? (Array.isArray(value) ? [] : {}) : value, causeDepth, fits);
+        const copy = copyOf(value, causeDepth, fits);
         if (bytesLeft < 0) return causes;
         causes.push({ holder, name, ...copy });
-        if (isGroup || isError(value))
+        if (isError(value) || holdsErrors(value))
           holders.push({ holder: causes.length, owner: value, path: [...path, value] });
       }
   } catch {
@@ -96,6 +95,8 @@ function copyOf(thrown: unknown, depth: number, fits: (bytes: number) => boolean
       return undefined;
     }
   };
+  // Its members follow as causes.
+  if (holdsErrors(thrown)) return { value: copy(() => (Array.isArray(thrown) ? [] : {})) };
   if (!isError(thrown)) return { value: copy(() => displayed(thrown)) };
   const name = copy(() => (thrown.name === 'Error' ? thrown.constructor.name : thrown.name));
   const isBug = bugs.some((type) => thrown instanceof type);
@@ -121,11 +122,22 @@ function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 }
 
-/** Whether a value is an array or a plain object that holds an error, such as `{ step, error }`. */
+/** Whether a value is an array or a plain object with an error at any depth, such as `[{ step, error }]`. */
 function holdsErrors(value: unknown): value is object {
-  if (typeof value !== 'object' || value === null) return false;
-  if (Array.isArray(value)) return value.slice(0, membersMax).some(isError);
-  return isPlainPrototype(Object.getPrototypeOf(value)) && Object.values(value).some(isError);
+  const found = membersOf(value);
+  for (const member of found) {
+    if (isError(member)) return true;
+    if (found.length < membersMax) found.push(...membersOf(member));
+  }
+  return false;
+}
+
+function membersOf(value: unknown): unknown[] {
+  if (typeof value !== 'object' || value === null) return [];
+  if (Array.isArray(value)) return value.slice(0, membersMax);
+  if (!isPlainPrototype(Object.getPrototypeOf(value))) return [];
+  const names = Object.keys(value).slice(0, membersMax);
+  return names.map((name) => Object.getOwnPropertyDescriptor(value, name)?.value);
 }
 
 /** A message is only displayed, so it is kept even if it quotes half of a surrogate pair. */
