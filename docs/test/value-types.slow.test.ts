@@ -124,6 +124,24 @@ const issuesOf = (remote: TypedClientCall<{ check(): z.core.$ZodIssue[] }>) => r
 machine({ initial: {}, commands: { check: (_, text: string) => z.email().safeParse(text).error?.issues } });
 const tagged = machine({ initial: {}, schemas: { tag: z.array(z.enum(['a'])) }, commands: { tag(_, tags: readonly string[]) {} } });
 const tag = (tags: readonly string[]) => play(tagged).commands.tag(tags);
+const logs = machine({ initial: {}, commands: { log(_, line: unknown) {}, print(_, line?: any) {}, clear(state) {} } });
+play(logs).commands.log('a');
+play(logs).commands.log();
+play(logs).commands.print(1);
+// @ts-expect-error
+play(logs).commands.clear({ timeoutMs: 1 });
+const delay = z.object({ seconds: z.number().default(0), name: z.string() }).transform(({ seconds, name }) => ({ ms: 1000 * seconds, name }));
+const converting = play(machine({
+  initial: {},
+  schemas: { wait: z.array(delay), parse: z.string().transform((text) => JSON.parse(text)), label: z.object({ tags: z.array(z.string()).default([]), data: z.json(), at: z.date() }) },
+  commands: { wait(_, delays: { ms: number; name: string }[]) {}, parse(_, input: { a: number }) {}, label(_, input: { tags: readonly string[]; data: unknown; at: Date }) {} },
+}));
+const label = (tags: readonly string[]) => converting.commands.label({ tags, data: 1, at: new Date() });
+// @ts-expect-error
+converting.commands.wait([{ ms: 5, name: 'a' }]);
+// @ts-expect-error
+converting.commands.parse({ a: 1 });
+machine({ initial: { counts: new Map<PropertyKey, number>(), names: new Set<PropertyKey>() }, commands: {} });
 const orDate = <T>(value: T) => store.client.keys<T | Date>('').put('a', value);
 const fetchFrom = async <T>(remote: TypedClientCall<{ get(): { value: T } }>): Promise<T> => (await remote('get')).value;
 const topicsOf = <T>(state: T) => createTopics<T, T[]>({ load: () => ({ version: 0, state }) });

@@ -69,13 +69,13 @@ type UnfitMembers<Value, Rules extends ValueRules, Levels extends number> = Valu
           | UnfitField<Value, Exclude<keyof Value, symbol>, Rules, Levels>
           | UnfitField<Value, Exclude<HiddenNames<Value>, symbol>, Rules, Levels>;
 
-type UnfitKey<Key, Rules extends ValueRules, Levels extends number> = unknown extends Key
+type UnfitKey<Key, Rules extends ValueRules, Levels extends number, Union = Key> = unknown extends Key
   ? never
   : Key extends Scalar
     ? never
     : Key extends Rules['refusedKeys']
       ? Key
-      : Unfit<Key, Rules, Levels>;
+      : Unfit<Key, Rules, Levels, Union>;
 
 /** An object with a method is reported as a whole, which names its class. An optional method may be absent. */
 type UnfitField<
