@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { cleanUp, reservePorts, Subprocess } from '@synod/testing/internal/processes';
-import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { afterEach, it, onTestFinished } from 'vitest';
 import { closeNodes, startNode, untilDown, untilUp } from './test-node.js';
 
 afterEach(closeNodes);
