@@ -30,9 +30,7 @@ const subject = {
 };
 
 // #region search
-// Short runs with a few kinds of faults are the quickest. By default, runs are longer and have all kinds.
-const faults = ['kill', 'snapshot'];
-const report = await simulate({ ...subject, seeds: [1, 500], seconds: 3, faults });
+const report = await simulate({ ...subject, seeds: [1, 500] });
 console.log(report.explanation);
 
 // The script is all that is needed to see it again: keep it as a regression test.
