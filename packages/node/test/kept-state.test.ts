@@ -142,7 +142,14 @@ describe.each(engineNames)('with %s', (engine) => {
   it('a damaged snapshot is found before its restore begins', async () => {
     const { machine, count } = openTable();
     const padded = { ...machine, snapshot: () => [...machine.snapshot(), new Uint8Array(1000)] };
-    await run(padded, 10, { snapshotEntries: 4 });
+    const saved = Promise.withResolvers<void>();
+    const node = await open(padded, {
+      snapshotEntries: 4,
+      onEvent: ({ event }) => event.type === 'snapshotSaved' && saved.resolve(),
+    });
+    for (let row = 0; row < 10; row++) await node.retry(() => node.submit(new Uint8Array(100)));
+    await Promise.all([node.barrier(), saved.promise]);
+    await node.close();
     for await (const file of fs.glob(at('n1', 'snapshots', '*', '*.snapshot')))
       await fs.writeFile(file, (await fs.readFile(file)).fill(255, 500, 501));
     const restore = vi.fn(machine.restore);
