@@ -30,6 +30,11 @@ const guides = {
     'feature-flags': /^(Keys|Mirror)/,
   },
   'etcd-server': { 'etcd-api': /./ },
+  node: { backup: /backup|^restore$|recoverQuorum/i, 'run-a-node': /./ },
+  'storage-wal': { 'write-ahead-log': /./ },
+  testing: { 'test-tools': /./ },
+  simulator: { 'testing-your-application': /./ },
+  linearizability: { linearizability: /./ },
   telemetry: { monitoring: /./ },
 };
 
