@@ -166,7 +166,7 @@ export interface ClusterNode<Result> {
    * The nodes compare their states first, because the leader's state could be the wrong one. If the state machine has no
    * `digest()`, only a node that has diverged waits for a comparison, which then covers the commands. A voter that
    * has restored a snapshot can be missing from such comparisons for up to 4096 entries. So a wrong state can still
-   * replace a correct one: see "When replicas hold different states" in the guide "Running a cluster".
+   * replace a correct one: see "When replicas hold different states" in the guide "Troubleshooting".
    *
    * @returns Resolves when the snapshot has been requested.
    * @throws `NotReadyError` after 1.5 seconds, unless a majority has confirmed the leader's state, or all voters have been

@@ -69,7 +69,7 @@ Use this for a node whose status says that its state differs from the others. --
 the gateway. The node continues to vote meanwhile. Without --keep, the command works only with Raft.
 The node refuses while a voter has not been compared and no majority has confirmed the leader's state.
 The state that is replaced can be the correct one, so follow "When replicas hold different states" in the guide
-"Running a cluster".
+"Troubleshooting".
 
 Example:
   $ synod resync --endpoint http://127.0.0.1:8703`,

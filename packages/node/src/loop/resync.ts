@@ -62,7 +62,7 @@ export async function resync(
   retries: Retries,
 ): Promise<void> {
   if (engine === 'paxos') {
-    const message = `${id} uses Multi-Paxos, which cannot request a snapshot: follow "When replicas hold different states" in the guide "Running a cluster"`;
+    const message = `${id} uses Multi-Paxos, which cannot request a snapshot: follow "When replicas hold different states" in the guide "Troubleshooting"`;
     throw new SynodError({ code: 'UNSUPPORTED', message });
   }
   const { lifecycle, driver, applied, calls, stateCheck } = deps;
