@@ -2,7 +2,7 @@
  * Estimates the memory that copies of plain data take in V8. It can be ten times their `plainSize`: an array with one
  * element takes 180 bytes, and an empty Map 200. Strings count as nothing, because a copy shares them.
  */
-import { gapBytesOf } from './key-gaps.js';
+import { gapBytesOf } from '@synod/core/toolkit';
 
 /** An object with more properties is stored as a hash table. */
 const compactNamesMax = 128;
