@@ -40,6 +40,16 @@ describe.each(['server', 'client'] as const)('while the %s closes', (side) => {
     return { hub, tab, close };
   }
 
+  it.each([0, 1])('a second close with a drainMs of %d ends the wait for an open call', async (drainMs) => {
+    const { hub, tab, close } = await connect();
+    const failure = failureOf(tab.call('hang', undefined, { timeoutMs: 300_000 }));
+    await expect.poll(() => hub.counts.running).toBe(1);
+    const { closed } = await close();
+    await (side === 'server' ? hub.server : tab.client).close({ drainMs });
+    await closed;
+    expect(await failure).toMatchObject({ effect: 'unknown' });
+  });
+
   it('a handler of the server reads an upload from its caller', async () => {
     const { hub, tab, close } = await connect();
     const upload = createUpload();

@@ -9,7 +9,7 @@ import type { Exchange } from '../../calls/exchange.js';
 import { definiteFailure, ExchangeError, indefiniteFailure } from '../../calls/exchange-error.js';
 import type { DrainCause, Failure } from '../../calls/exchange-items.js';
 import { BatchLink } from '../link/batch-link.js';
-import { type DrainOptions, drain, parseDrainMs } from '../link/graceful-close.js';
+import { type DrainLink, type DrainOptions, GracefulClose } from '../link/graceful-close.js';
 import { closeCode } from '../link/link-handshake.js';
 import {
   type ClientDisconnectCode,
@@ -106,7 +106,7 @@ class Client implements WebSocketClient {
   #running = new AbortController();
   #finishing: Finishing | undefined;
   #cancelRetry: (() => void) | undefined;
-  #closing: Promise<void> | undefined;
+  readonly #closing = new GracefulClose((drain) => this.#shutDown(drain));
 
   constructor(settings: ClientSettings) {
     this.#settings = settings;
@@ -126,8 +126,7 @@ class Client implements WebSocketClient {
   }
 
   async start(): Promise<void> {
-    if (this.#closing !== undefined)
-      throw new InvalidArgumentError('the client is closed: create another one');
+    if (this.#closing.hasBegun) throw new InvalidArgumentError('the client is closed: create another one');
     if (this.#started === undefined) {
       this.#started = deferred();
       if (this.#failure !== undefined) this.#running = new AbortController();
@@ -139,22 +138,20 @@ class Client implements WebSocketClient {
   }
 
   async close(options: DrainOptions = {}): Promise<void> {
-    const drainMs = parseDrainMs(options);
-    this.#closing ??= this.#shutDown(drainMs);
-    await this.#closing;
+    await this.#closing.run(options);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
 
-  async #shutDown(drainMs: number): Promise<void> {
+  async #shutDown(drain: DrainLink): Promise<void> {
     const reason = 'the client is closed';
     if (this.#link !== undefined) this.#finishing = finishingOf(this.#link);
     this.#stop(definiteFailure('CLOSED', reason));
     this.#cancelRetry?.();
     const close = async ([link, end]: [BatchLink, (reason: string) => void]): Promise<void> => {
-      if (!link.isEnded) await drain(link, drainMs);
+      if (!link.isEnded) await drain(link);
       end(reason);
     };
     await Promise.all([...this.#connections].map(close));

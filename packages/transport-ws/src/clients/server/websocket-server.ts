@@ -13,7 +13,7 @@ import type { ListenAddress } from '../../sockets/listen-options.js';
 import { Listener } from '../../sockets/listener/listener.js';
 import type { RemoteEnd } from '../../sockets/listener/listener-contract.js';
 import { PendingHandshakes } from '../../sockets/listener/listener-limits.js';
-import { type DrainOptions, drain, parseDrainMs } from '../link/graceful-close.js';
+import { type DrainLink, type DrainOptions, GracefulClose } from '../link/graceful-close.js';
 import { closeCode } from '../link/link-handshake.js';
 import { Authentications } from './authentications.js';
 import { BufferBudget } from './buffer-budget.js';
@@ -105,7 +105,7 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
   #callbacks: ServerCallbacks<Identity> = {};
   #listener: Listener | undefined;
   #listening: Promise<void> | undefined;
-  #closing: Promise<void> | undefined;
+  readonly #closing = new GracefulClose((drain) => this.#shutDown(drain));
 
   constructor(settings: ServerSettings<Identity>) {
     const { clock, limits } = settings;
@@ -136,7 +136,7 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
       onEnded: (connection, reason) => this.#onEnded(connection, reason),
       onClosed: (connection) => {
         this.#connections.delete(connection);
-        if (this.#closing !== undefined && this.#connections.size === 0) this.#allClosed.resolve();
+        if (this.#closing.hasBegun && this.#connections.size === 0) this.#allClosed.resolve();
       },
     };
   }
@@ -147,12 +147,11 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
   }
 
   get address(): ListenAddress | undefined {
-    return this.#closing === undefined ? this.#listener?.address : undefined;
+    return this.#closing.hasBegun ? undefined : this.#listener?.address;
   }
 
   async start(callbacks: ServerCallbacks<Identity> = {}): Promise<void> {
-    if (this.#closing !== undefined)
-      throw new InvalidArgumentError('the server is closed: create another one');
+    if (this.#closing.hasBegun) throw new InvalidArgumentError('the server is closed: create another one');
     if (this.#listener !== undefined)
       throw new InvalidArgumentError('the server is already started: call start() only once');
     for (const [name, callback] of Object.entries(
@@ -196,22 +195,20 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
   }
 
   async close(options: DrainOptions = {}): Promise<void> {
-    const drainMs = parseDrainMs(options);
-    this.#closing ??= this.#shutDown(drainMs);
-    await this.#closing;
+    await this.#closing.run(options);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
 
-  async #shutDown(drainMs: number): Promise<void> {
+  async #shutDown(drain: DrainLink): Promise<void> {
     await this.#listening?.catch(() => {});
     await this.#listener?.close();
     if (this.#connections.size === 0) return;
     // Each connection ends as soon as it is idle, so that its client can move to another server.
     const close = async (connection: ClientConnection): Promise<void> => {
-      if (connection.link !== undefined && !connection.isEnded) await drain(connection.link, drainMs);
+      if (connection.link !== undefined && !connection.isEnded) await drain(connection.link);
       connection.end('the server was closed', closeCode.closing);
     };
     await Promise.all([...this.#connections].map(close));
@@ -221,7 +218,7 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
   #exchangeWith(target: CallTarget, method: string): Exchange {
     const exchange = this.#connectionOf(target)?.link?.exchange;
     // A close waits for open calls, so their handlers may still call their callers.
-    const isClosed = this.#closing !== undefined && !exchange?.isServing;
+    const isClosed = this.#closing.hasBegun && !exchange?.isServing;
     if (exchange !== undefined && !isClosed) return exchange;
     const id = typeof target === 'string' ? target : target.id;
     const failure = isClosed
@@ -276,7 +273,7 @@ class Server<Identity extends ClientIdentity> implements WebSocketServer<Identit
   /** Returns why an authenticated client cannot be admitted now. */
   #obstacleFor(id: string, { instance }: ClientConnection): string | undefined {
     const { clientsMax, connectionsPerIdMax } = this.#settings.limits;
-    if (this.#closing !== undefined) return 'the server was closed';
+    if (this.#closing.hasBegun) return 'the server was closed';
     if (this.#clients >= clientsMax) return 'the server has reached its limit clientsMax';
     const others = this.#byId.get(id)?.filter((other) => other.instance !== instance) ?? [];
     if (others.length >= connectionsPerIdMax)
