@@ -3,8 +3,9 @@ import { once } from 'node:events';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { deferred } from '@synod/core/toolkit';
-import { describe, expect, it } from 'vitest';
-import { CallFailedError, type ClientCall, type ServerLimits, typedCalls } from '../src/index.js';
+import { describe, expect, it, vi } from 'vitest';
+import { z } from 'zod';
+import { CallFailedError, type ClientCall, type ServerLimits, typedCalls, withSchema } from '../src/index.js';
 import { callItem, messageOf, openRaw, serve, startClient, startServer } from './test-server.js';
 
 /** Returns a value for which the server charges about that many bytes. */
@@ -45,6 +46,80 @@ async function countAccepted(count: number, open: () => AsyncIterator<unknown>):
     expect(reason).toMatchObject({ code: 'TOO_MANY_CALLS', effect: 'none', retryable: true });
   return count - refused.length;
 }
+
+describe('the heap of a schema', () => {
+  it.each([
+    { shape: 'objects', input: Array(500).fill({}) },
+    { shape: 'numbers', input: Array(4000).fill(0) },
+    {
+      shape: 'objects in collections',
+      input: new Map([[1, new Set(Array.from({ length: 500 }, () => ({})))]]),
+    },
+    { shape: 'objects with an integer key', input: Array(200).fill({ 1000: 0 }) },
+  ])('is too small for many $shape, which pass without a schema', async ({ input }) => {
+    const { hub, join, shortages } = await start();
+    const check = vi.fn(() => true);
+    const checked = withSchema(z.unknown().refine(check), () => 1);
+    const callOf = serve(hub, {
+      checked,
+      wrapped: (value: unknown, call: ClientCall) => checked(value, { ...call }),
+    });
+    const tab = await join();
+    await expect(callOf(tab)('checked', input)).rejects.toMatchObject({ code: 'TOO_LARGE', effect: 'none' });
+    await expect(callOf(tab)('wrapped', input)).rejects.toThrow();
+    expect(check).not.toHaveBeenCalled();
+    expect(shortages()[0]).toMatchObject({ limit: 'heapBytesMax', action: 'refused', method: 'checked' });
+    expect(await tab.call('echo', input)).toEqual(input);
+  });
+
+  it.each([
+    { holder: 'an asynchronous schema', input: Array(300).fill({}), waitsIn: 'schema' },
+    { holder: 'a handler with integer keys', input: Array(100).fill({ 1000: 0 }), waitsIn: 'handler' },
+  ])('is held by $holder, so that the next large input waits', async ({ input, waitsIn }) => {
+    const { hub, join, shortages } = await start();
+    const finished = deferred();
+    const wait = vi.fn(() => finished.promise);
+    const validate = (value: unknown) => (waitsIn === 'schema' ? wait().then(() => ({ value })) : { value });
+    const callOf = serve(hub, {
+      checked: withSchema({ '~standard': { validate } }, async () => void (await wait())),
+    });
+    const call = callOf(await join());
+    const calls = [call('checked', input), call('checked', input)];
+    await expect.poll(shortages).toMatchObject([{ action: 'delayed', method: 'checked' }]);
+    expect(wait).toHaveBeenCalledOnce();
+    finished.resolve();
+    await Promise.all(calls);
+  });
+
+  it('is not taken by a later call, whose handler would then wait for the earlier one', async () => {
+    const { hub, state, join, shortages } = await start();
+    const checked = withSchema(z.array(z.unknown()), ({ length }) =>
+      state.finished.promise.then(() => length),
+    );
+    const tab = await join();
+    const call = serve(hub, { checked })(tab);
+    const lengths = [50, 130, 50];
+    const calls = lengths.map((length) => call('checked', Array(length).fill({ 1000: 0 })));
+    await expect.poll(shortages).toMatchObject([{ action: 'delayed' }]);
+    state.finished.resolve();
+    expect(await Promise.all(calls)).toEqual(lengths);
+  });
+
+  it('is free again when a synchronous schema has accepted or refused its input', async () => {
+    const { hub, state, join, shortages } = await start();
+    const checked = withSchema(z.array(z.object({})), async () => {
+      state.saving++;
+      await state.finished.promise;
+    });
+    const call = serve(hub, { checked })(await join());
+    await expect(call('checked', Array(3000).fill(0))).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    const calls = [1, 2, 3].map(() => call('checked', Array(400).fill({})));
+    await expect.poll(() => state.saving).toBe(3);
+    state.finished.resolve();
+    await Promise.all(calls);
+    expect(shortages()).toEqual([]);
+  });
+});
 
 describe('the heap', () => {
   it("lets a call that does not fit wait with its connection's later calls, while others are served", async () => {

@@ -8,7 +8,8 @@ afterEach(cleanUp);
 
 const program = `
   import { setTimeout as sleep } from 'node:timers/promises';
-  import { createWebSocketServer, typedCalls } from '${new URL('../dist/index.js', import.meta.url)}';
+  import { z } from '${import.meta.resolve('zod')}';
+  import { createWebSocketServer, typedCalls, withSchema } from '${new URL('../dist/index.js', import.meta.url)}';
   const server = createWebSocketServer({
     listen: 0,
     authenticate: ({ credentials }) => ({ id: credentials }),
@@ -16,9 +17,12 @@ const program = `
   });
   const kept = [];
   const forever = () => new Promise((resolve) => kept.push(resolve));
+  const save = async (rows) => (await sleep(50), rows.length);
+  const customer = z.object({ id: z.int(), name: z.string(), tags: z.array(z.string()), total: z.number(), paid: z.boolean() });
   const call = typedCalls(server, {
     echo: (value) => value,
-    save: async (rows) => (await sleep(50), rows.length),
+    save,
+    check: withSchema(z.array(customer).or(z.string()), save),
     hang: async (rows) => (await forever(), rows.length),
     async *row(id) {
       yield id;
@@ -39,6 +43,7 @@ const program = `
 
 interface Served {
   save(rows: unknown[] | string): number;
+  check(rows: unknown[] | string): number;
   hang(rows: unknown[]): number;
   row(id: number): AsyncIterable<number>;
   ask(method: string): number;
@@ -85,6 +90,14 @@ describe('one user does not end the server', () => {
     await expectServing();
   });
 
+  it('with the issues that a schema finds', async () => {
+    const { join, expectServing } = await start();
+    const { served } = await join('eve');
+    await expect(served('check', Array(200_000).fill({}))).rejects.toMatchObject({ code: 'TOO_LARGE' });
+    await expect(served('check', Array(9000).fill({}))).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    await expectServing();
+  });
+
   it('with subscriptions that ignore their signal, on one connection after the other', async () => {
     const { server, join, expectServing } = await start();
     for (let round = 0; round < 8; round++) {
@@ -125,18 +138,21 @@ describe('one user does not end the server', () => {
   });
 });
 
-it('ordinary programs are served: batches of one user, batches of many users, and a long text', async () => {
-  const { join } = await start();
-  const batch = times(5000, (id) => ({
-    id,
-    name: `customer ${id}`,
-    tags: ['new', 'trial'],
-    total: 12.5,
-    paid: true,
-  }));
-  const users = await Promise.all(times(20, (at) => join(`user ${at}`)));
-  const { served } = await join('ada');
-  expect(await Promise.all(times(30, () => served('save', batch)))).toEqual(Array(30).fill(5000));
-  expect(await Promise.all(users.map((user) => user.served('save', batch)))).toEqual(Array(20).fill(5000));
-  expect(await served('save', '1,2,3,4,5\n'.repeat(180_000))).toBe(1_800_000);
-});
+it.each(['save', 'check'] as const)(
+  '%s serves batches of one user and of many, and a long text',
+  async (method) => {
+    const { join } = await start();
+    const batch = times(5000, (id) => ({
+      id,
+      name: `customer ${id}`,
+      tags: ['new', 'trial'],
+      total: 12.5,
+      paid: true,
+    }));
+    const users = await Promise.all(times(20, (at) => join(`user ${at}`)));
+    const { served } = await join('ada');
+    expect(await Promise.all(times(30, () => served(method, batch)))).toEqual(Array(30).fill(5000));
+    expect(await Promise.all(users.map((user) => user.served(method, batch)))).toEqual(Array(20).fill(5000));
+    expect(await served(method, '1,2,3,4,5\n'.repeat(180_000))).toBe(1_800_000);
+  },
+);

@@ -26,6 +26,16 @@ export interface CallCharge {
   wait(call: { readonly aborted: boolean }): Promise<void>;
   /** Calls a handler. The answers to the calls that it makes, now or later, are charged until {@link release}. */
   run<Input, Result>(handler: (input: Input) => Result, input: Input): Result;
+  /**
+   * Runs a schema once there is room for the issues that it may find in `input`; synchronously, if there is room now.
+   *
+   * @param refuse - Called instead of `run` if the input is too large, or has waited too long.
+   */
+  validate<Valid>(
+    input: unknown,
+    run: () => Valid | Promise<Valid>,
+    refuse: (failure: Failure) => never,
+  ): Valid | Promise<Valid>;
   release(): void;
   /** Releases the charge at the latest when `owner` has been collected as garbage. */
   releaseWith(owner: object): void;

@@ -8,6 +8,7 @@ import { definiteFailure } from '../../calls/exchange-error.js';
 import type { CallItem, Failure } from '../../calls/exchange-items.js';
 import type { AnswerCharge, CallCharge, HeapAccount, ItemCharge } from '../../calls/heap-account.js';
 import { decodedBytesMax } from './decoded-size.js';
+import { validationSizeOf } from './validation-size.js';
 
 /** Memory of an open call or stream without its input. A waiting generator was measured at 4.6 kB. */
 const callOverheadBytes = 6 * 1024;
@@ -21,7 +22,7 @@ const reservedShare = 1 / 4;
 const spareShare = 1 / 4;
 /** Values that wait are tried again this often. Waking them at each release would take quadratic time. */
 const retryMs = 10;
-/** An item or an answer waits at most this long, because the handlers that hold the heap may be waiting too. */
+/** An item, an answer or a validation waits at most this long, because the handlers that hold the heap may be waiting too. */
 const waitMsMax = 10_000;
 
 const exhausted = definiteFailure('TOO_MANY_CALLS', 'the server has reached heapBytesMax: retry later');
@@ -46,6 +47,11 @@ interface Pool {
 export class HeapBudget {
   readonly reserve: Pool;
   readonly general: Pool;
+  /**
+   * The memory of schemas, which is as large as the general pool and comes on top of it. It is apart, so that a call that
+   * holds its input never waits for the inputs of others. A synchronous schema returns its part at once.
+   */
+  readonly validations: Pool;
   readonly onShortage: ShortageListener;
   /** The ids that have a connection or a charge. */
   readonly accounts = new Map<string, Account>();
@@ -56,6 +62,7 @@ export class HeapBudget {
   constructor(bytesMax: number, onShortage: ShortageListener) {
     this.reserve = { bytesMax: bytesMax * reservedShare, bytes: 0 };
     this.general = { bytesMax: bytesMax * (1 - reservedShare), bytes: 0 };
+    this.validations = { ...this.general };
     this.onShortage = onShortage;
   }
 
@@ -102,6 +109,9 @@ export class Account implements HeapAccount {
   readonly general: Share;
   /** Answers have their own share of the general pool, so that the inputs of the handlers that await them leave room. */
   readonly answers: Share;
+  readonly validations: Share;
+  /** The charges whose validations wait for room, in order. */
+  readonly waitingValidations = new Set<object>();
   connections = 0;
   readonly #id: string;
 
@@ -111,6 +121,7 @@ export class Account implements HeapAccount {
     this.reserve = new Share(budget.reserve);
     this.general = new Share(budget.general);
     this.answers = new Share(budget.general);
+    this.validations = new Share(budget.validations);
   }
 
   chargeCall({ type, method, payload }: CallItem, isBehind: boolean): CallCharge | Failure {
@@ -146,7 +157,7 @@ export class Account implements HeapAccount {
   }
 
   /**
-   * Charges an item or an answer. If it does not fit at once, a promise tells when it does, or why it is refused.
+   * Charges an item, an answer or a validation. If it does not fit at once, a promise tells when it does, or why it is refused.
    *
    * @param take - Tries to charge it. Returns whether that has succeeded, or is no longer necessary.
    */
@@ -187,7 +198,8 @@ export class Account implements HeapAccount {
   }
 
   dropIfUnused(): void {
-    if (this.connections > 0 || this.reserve.bytes + this.general.bytes + this.answers.bytes > 0) return;
+    if (this.connections > 0) return;
+    if (this.reserve.bytes + this.general.bytes + this.answers.bytes + this.validations.bytes > 0) return;
     if (this.budget.accounts.get(this.#id) === this) this.budget.accounts.delete(this.#id);
   }
 }
@@ -200,6 +212,8 @@ class Charge implements CallCharge, ItemCharge {
   readonly #method: string;
   #share: Share | undefined;
   #bytes = 0;
+  /** What its schemas hold of the pool for validations. */
+  #validationBytes = 0;
   /** The largest answer that the handler has got, and the client that has sent it. */
   #answer: { readonly account: Account; readonly bytes: number } | undefined;
 
@@ -253,12 +267,48 @@ class Charge implements CallCharge, ItemCharge {
     );
   }
 
+  validate<Valid>(
+    input: unknown,
+    run: () => Valid | Promise<Valid>,
+    refuse: (failure: Failure) => never,
+  ): Valid | Promise<Valid> {
+    const account = this.#account;
+    const waiting = account.waitingValidations;
+    const { issuesBytes, gapBytes } = validationSizeOf(input, (bytes) => account.isTooLarge(bytes));
+    const take = (): boolean => {
+      // The gaps are held until the handler ends, which cannot start before an earlier call's. So do not overtake that.
+      const isBehind = gapBytes > 0 && (waiting.values().next().value ?? this) !== this;
+      const fits = !isBehind && account.validations.fits(issuesBytes + gapBytes);
+      if (fits) this.#addValidation(issuesBytes + gapBytes);
+      return fits;
+    };
+    const dropIssues = (): void => this.#addValidation(-issuesBytes);
+    const start = (): Valid | Promise<Valid> => {
+      let result: Valid | Promise<Valid> | undefined;
+      try {
+        result = run();
+        return result;
+      } finally {
+        if (result instanceof Promise) result.then(dropIssues, dropIssues);
+        else dropIssues();
+      }
+    };
+    const admission = account.admit(this.#method, issuesBytes + gapBytes, take);
+    if (admission === undefined) return start();
+    waiting.add(this);
+    return admission.then((failure) => {
+      waiting.delete(this);
+      return failure === undefined ? start() : refuse(failure);
+    });
+  }
+
   admit(payload: Uint8Array): Promise<Failure | undefined> | undefined {
     this.wantedBytes = decodedBytesMax(payload);
     return this.#account.admit(this.#method, this.wantedBytes, () => this.#takeWanted(false));
   }
 
   release(): void {
+    this.#addValidation(-this.#validationBytes);
     this.#share?.add(-this.#bytes);
     this.#bytes = 0;
     this.wantedBytes = 0;
@@ -270,6 +320,13 @@ class Charge implements CallCharge, ItemCharge {
 
   releaseWith(owner: object): void {
     this.#account.budget.orphans.register(owner, this);
+  }
+
+  /** Does nothing after the release, because a schema can outlive the handler that has started it. */
+  #addValidation(bytes: number): void {
+    if (this.#bytes === 0) return;
+    this.#validationBytes += bytes;
+    this.#account.validations.add(bytes);
   }
 
   /** Returns whether the wait is over. */

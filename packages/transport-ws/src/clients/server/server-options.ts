@@ -63,7 +63,8 @@ export interface ServerLimits extends HandshakeRateLimits {
   readonly streamsOpenMax: number;
   /**
    * Maximum heap of the open calls and decoded values of all clients, in bytes. A call, result or item that does not fit
-   * waits, and a new stream is refused. Default: a third of the heap's limit.
+   * waits, and a new stream is refused. The schemas of `withSchema` get another three quarters of this amount. Default: a
+   * third of the heap's limit.
    */
   readonly heapBytesMax: number;
   /**
