@@ -3,6 +3,7 @@ import { defineConfig } from 'vitepress';
 import { anchorOf } from '../../.config/markdown.mjs';
 import { codeThemes, colours, footer, headerLinks, logo } from '../brand.js';
 import { writePackagePages } from '../package-pages.js';
+import { withInheritedColours } from './code-colours.js';
 import { withoutUnusedFonts } from './fonts.js';
 import { showWorkingInstall } from './install-commands.js';
 import { translateLinks, translateTagline, wrapPremiseLinks } from './links.js';
@@ -44,7 +45,7 @@ export default defineConfig({
       const results = new Map<string, string>();
       markdown.options.highlight = (...block) => {
         const key = block.join('\0');
-        const html = results.get(key) ?? highlight?.(...block) ?? '';
+        const html = results.get(key) ?? withInheritedColours(highlight?.(...block) ?? '');
         results.set(key, html);
         return html;
       };
