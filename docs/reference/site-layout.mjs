@@ -17,6 +17,7 @@ export function load({ renderer }) {
     JSX.createElement('script', { src: context.relativeURL('assets/page-script.js') }),
   );
   renderer.on(PageEvent.END, simplify);
+  renderer.on(PageEvent.END, removeUnusedMarkup);
   renderer.on(PageEvent.END, removeSettings);
   renderer.on(PageEvent.END, replaceSearch);
   renderer.on(PageEvent.END, linkToGuide);
@@ -48,6 +49,13 @@ function simplify(page) {
     .replace(/<section class="tsd-panel-group tsd-index-group">.*?<\/details><\/section><\/section>/s, '')
     .replace(/(?<=class="tsd-anchor-icon">)<svg.*?<\/svg>/g, '#')
     .replace(/<span class="tsd-signature-symbol">([^<]*)<\/span>/g, '$1');
+}
+
+/** Removes a setting for Internet Explorer, a description that is the same on every page, and empty attributes. */
+function removeUnusedMarkup(page) {
+  page.contents = page.contents
+    .replace(/<meta (http-equiv="x-ua-compatible"|name="description")[^>]*>/g, '')
+    .replaceAll(' class="">', '>');
 }
 
 /** The only setting is light or dark, for which page-script.js adds a switch to the header. */
