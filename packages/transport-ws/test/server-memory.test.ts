@@ -59,7 +59,8 @@ describe('the heap of a schema', () => {
   ])('is too small for many $shape, which pass without a schema', async ({ input }) => {
     const { hub, join, shortages } = await start();
     const check = vi.fn(() => true);
-    const checked = withSchema(z.unknown().refine(check), () => 1);
+    const { validate } = z.unknown().refine(check)['~standard'];
+    const checked = withSchema({ '~standard': { validate } }, () => 1);
     const callOf = serve(hub, {
       checked,
       wrapped: (value: unknown, call: ClientCall) => checked(value, { ...call }),
@@ -105,9 +106,58 @@ describe('the heap of a schema', () => {
     expect(await Promise.all(calls)).toEqual(lengths);
   });
 
+  it('does not grow with each item that one handler validates', async () => {
+    const { hub, join, shortages } = await start();
+    const checked = withSchema(z.record(z.string(), z.number()), () => 1);
+    const callOf = serve(hub, {
+      async each(items: Record<string, number>[], call: ClientCall) {
+        for (const item of items) await checked(item, call);
+      },
+    });
+    await callOf(await join())('each', Array(500).fill({ 200: 5, 404: 1 }));
+    expect(shortages()).toEqual([]);
+  });
+
+  describe.each(['synchronous', 'asynchronous'])('of Zod that is %s', (kind) => {
+    async function connect() {
+      const { hub, join } = await start();
+      const points = z.array(z.object({ x: z.number(), y: z.number().default(7), label: z.string() }));
+      const schema = kind === 'synchronous' ? points : points.refine(async () => true);
+      const call = serve(hub, { last: withSchema(schema, (all) => all.at(-1)) })(await join());
+      return (length: number, point: object) => call('last', Array(length).fill(point));
+    }
+
+    it('has room for many small objects', async () => {
+      const last = await connect();
+      expect(await last(1000, { x: 1, label: '' })).toEqual({ x: 1, y: 7, label: '' });
+    });
+
+    it('holds all issues of a small input, but only the first of a large one', async () => {
+      const last = await connect();
+      await expect(last(1, {})).rejects.toThrow(/0\.x: .*; 0\.label: /);
+      await expect(last(3000, {})).rejects.toThrow(/is not valid: 0\.x: [^;]*$/);
+    });
+  });
+
+  it('is not needed for a synchronous schema of Valibot, which stops at its first issue', async () => {
+    const { hub, join } = await start();
+    const run = vi.fn((dataset: { value: unknown }, _config: object) => dataset);
+    const standard = { vendor: 'valibot', validate: (value: unknown) => run({ value }, {}) };
+    const schemaOf = (async: boolean) => ({ async, '~run': run, '~standard': standard });
+    const call = serve(hub, {
+      now: withSchema(schemaOf(false), () => 1),
+      later: withSchema(schemaOf(true), () => 1),
+    })(await join());
+    const value = Array(4000).fill(0);
+    expect(await call('now', value)).toBe(1);
+    await expect(call('later', value)).rejects.toMatchObject({ code: 'TOO_LARGE' });
+    expect(run).toHaveBeenCalledExactlyOnceWith({ value }, { abortEarly: true });
+  });
+
   it('is free again when a synchronous schema has accepted or refused its input', async () => {
     const { hub, state, join, shortages } = await start();
-    const checked = withSchema(z.array(z.object({})), async () => {
+    const { validate } = z.array(z.object({}))['~standard'];
+    const checked = withSchema({ '~standard': { validate } }, async () => {
       state.saving++;
       await state.finished.promise;
     });

@@ -2,6 +2,7 @@
  * What calls need from a server's budget of heap. A decoded value can take 50 times its bytes, so a value from a client
  * is charged before it is decoded.
  */
+import type { Schema } from '@synod/core/toolkit';
 import type { CallItem, Failure } from './exchange-items.js';
 
 /** The heap of one client. */
@@ -29,11 +30,13 @@ export interface CallCharge {
   /**
    * Runs a schema once there is room for the issues that it may find in `input`; synchronously, if there is room now.
    *
+   * @param run - Gets `schema`, or a variant of it that stops at its first issues.
    * @param refuse - Called instead of `run` if the input is too large, or has waited too long.
    */
-  validate<Valid>(
+  validate<Output, Valid>(
+    schema: Schema<Output, unknown>,
     input: unknown,
-    run: () => Valid | Promise<Valid>,
+    run: (schema: Schema<Output, unknown>) => Valid | Promise<Valid>,
     refuse: (failure: Failure) => never,
   ): Valid | Promise<Valid>;
   release(): void;

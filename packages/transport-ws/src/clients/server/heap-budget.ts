@@ -4,11 +4,12 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Schema } from '@synod/core/toolkit';
 import { definiteFailure } from '../../calls/exchange-error.js';
 import type { CallItem, Failure } from '../../calls/exchange-items.js';
 import type { AnswerCharge, CallCharge, HeapAccount, ItemCharge } from '../../calls/heap-account.js';
 import { decodedBytesMax } from './decoded-size.js';
-import { validationSizeOf } from './validation-size.js';
+import { validationOf } from './validation-size.js';
 
 /** Memory of an open call or stream without its input. A waiting generator was measured at 4.6 kB. */
 const callOverheadBytes = 6 * 1024;
@@ -214,6 +215,8 @@ class Charge implements CallCharge, ItemCharge {
   #bytes = 0;
   /** What its schemas hold of the pool for validations. */
   #validationBytes = 0;
+  /** The gaps of its largest validated input. Only those count, because a handler may validate items for ever. */
+  #gapBytes = 0;
   /** The largest answer that the handler has got, and the client that has sent it. */
   #answer: { readonly account: Account; readonly bytes: number } | undefined;
 
@@ -267,26 +270,29 @@ class Charge implements CallCharge, ItemCharge {
     );
   }
 
-  validate<Valid>(
+  validate<Output, Valid>(
+    schema: Schema<Output, unknown>,
     input: unknown,
-    run: () => Valid | Promise<Valid>,
+    run: (schema: Schema<Output, unknown>) => Valid | Promise<Valid>,
     refuse: (failure: Failure) => never,
   ): Valid | Promise<Valid> {
     const account = this.#account;
     const waiting = account.waitingValidations;
-    const { issuesBytes, gapBytes } = validationSizeOf(input, (bytes) => account.isTooLarge(bytes));
+    const { schema: chosen, issuesBytes, gapBytes } = validationOf(schema, input);
     const take = (): boolean => {
+      const addedBytes = Math.max(0, gapBytes - this.#gapBytes);
       // The gaps are held until the handler ends, which cannot start before an earlier call's. So do not overtake that.
-      const isBehind = gapBytes > 0 && (waiting.values().next().value ?? this) !== this;
-      const fits = !isBehind && account.validations.fits(issuesBytes + gapBytes);
-      if (fits) this.#addValidation(issuesBytes + gapBytes);
-      return fits;
+      const isBehind = addedBytes > 0 && (waiting.values().next().value ?? this) !== this;
+      if (isBehind || !account.validations.fits(issuesBytes + addedBytes)) return false;
+      this.#gapBytes += addedBytes;
+      this.#addValidation(issuesBytes + addedBytes);
+      return true;
     };
     const dropIssues = (): void => this.#addValidation(-issuesBytes);
     const start = (): Valid | Promise<Valid> => {
       let result: Valid | Promise<Valid> | undefined;
       try {
-        result = run();
+        result = run(chosen);
         return result;
       } finally {
         if (result instanceof Promise) result.then(dropIssues, dropIssues);

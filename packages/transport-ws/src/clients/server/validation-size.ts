@@ -1,30 +1,41 @@
 /**
- * Estimates the memory that a schema takes for an input. Standard Schema has no way to stop at the first issue, and Zod,
- * Valibot and ArkType collect all of them. So the estimate is that of an input in which everything is wrong.
+ * Estimates the memory that a schema takes for an input. Zod, Valibot and ArkType collect all issues, so the estimate is
+ * that of an input in which everything is wrong. For a large input, a schema is made to stop early if it can.
  */
-import { gapBytesOf } from '@synod/core/toolkit';
+import { gapBytesOf, type Schema } from '@synod/core/toolkit';
 import { isPlainObject } from '../../calls/call-values.js';
+import { earlyStopOf } from './early-stop.js';
 
 /** Memory of one issue. Zod, Valibot and ArkType were measured at 260 to 670 bytes. */
 const issueBytes = 640;
 /** Even an empty object is charged this many issues, because each field that it lacks is one. */
 const objectIssuesMin = 8;
+/** An input that is charged more issues than this is large. The caller of a smaller one, such as a form, wants them all. */
+const collectedIssuesMax = 1000;
 
-/** The memory of a validation, in bytes. */
-export interface ValidationSize {
-  /** That of the issues, which are dropped when the validation ends. */
+/** How an input is validated, and the memory that this takes, in bytes. */
+export interface Validation<Output> {
+  /** The schema to run. */
+  readonly schema: Schema<Output, unknown>;
+  /** The memory of the issues, which are dropped when the validation ends. */
   readonly issuesBytes: number;
   /** What the schema's output can take beyond the input, because a copy of `{ 1000: 0 }` takes 12 kB. */
   readonly gapBytes: number;
 }
 
-/**
- * Returns the memory of the validation of an input.
- *
- * @param isTooLarge - Ends the count early, so that the count itself takes little memory.
- */
-export function validationSizeOf(input: unknown, isTooLarge: (bytes: number) => boolean): ValidationSize {
-  let issues = 1;
+/** Returns the validation of an input, without running it. */
+export function validationOf<Output>(schema: Schema<Output, unknown>, input: unknown): Validation<Output> {
+  const { memberCount, missingCount, gapBytes } = count(input);
+  const issues = memberCount + missingCount;
+  const early = issues > collectedIssuesMax ? earlyStopOf(schema) : undefined;
+  if (early === undefined) return { schema, issuesBytes: issues * issueBytes, gapBytes };
+  return { schema: early.schema, issuesBytes: (early.mayVisitAll ? memberCount : 1) * issueBytes, gapBytes };
+}
+
+/** Counts the members of an input, the fields that its objects may lack, and their gaps. */
+function count(input: unknown): { memberCount: number; missingCount: number; gapBytes: number } {
+  let memberCount = 1;
+  let missingCount = 0;
   let gapBytes = 0;
   // A set, because a handler can pass a value of its own, which may have cycles.
   const values = new Set([input]);
@@ -35,12 +46,11 @@ export function validationSizeOf(input: unknown, isTooLarge: (bytes: number) => 
     else if (value instanceof Map) members = [...value].flat();
     else if (isPlainObject(value)) {
       members = Object.values(value);
-      issues += Math.max(0, objectIssuesMin - members.length);
+      missingCount += Math.max(0, objectIssuesMin - members.length);
       gapBytes += gapBytesOf(Object.keys(value));
     }
-    issues += members.length;
-    if (isTooLarge(issues * issueBytes + gapBytes)) break;
+    memberCount += members.length;
     for (const member of members) if (typeof member === 'object') values.add(member);
   }
-  return { issuesBytes: issues * issueBytes, gapBytes };
+  return { memberCount, missingCount, gapBytes };
 }
