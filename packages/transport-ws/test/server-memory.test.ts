@@ -151,7 +151,15 @@ describe('the heap of a schema', () => {
     const value = Array(4000).fill(0);
     expect(await call('now', value)).toBe(1);
     await expect(call('later', value)).rejects.toMatchObject({ code: 'TOO_LARGE' });
-    expect(run).toHaveBeenCalledExactlyOnceWith({ value }, { abortEarly: true });
+    expect(run.mock.calls.map(([, config]) => config)).toEqual([{ abortEarly: true }, {}]);
+  });
+
+  it('does not let a large input pass a check that was added to a schema of Valibot', async () => {
+    const { hub, join } = await start();
+    const standard = { vendor: 'valibot', validate: () => ({ issues: [{ message: 'it is not allowed' }] }) };
+    const schema = { async: false, '~run': (dataset: { value: unknown }) => dataset, '~standard': standard };
+    const call = serve(hub, { checked: withSchema(schema, () => 1) })(await join());
+    await expect(call('checked', Array(4000).fill(0))).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
   });
 
   it('is free again when a synchronous schema has accepted or refused its input', async () => {

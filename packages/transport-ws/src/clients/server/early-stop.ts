@@ -31,7 +31,11 @@ export function earlyStopOf<Output>(schema: Schema<Output, unknown>): EarlyStop<
   if (isRecentZod(schema))
     return { schema: { '~standard': { validate: (value) => runZod(schema, value) } }, mayVisitAll: true };
   if (!isSynchronousValibot(schema)) return undefined;
-  const validate = (value: unknown) => schema['~run']({ value }, { abortEarly: true });
+  const validate = (value: unknown) => {
+    const trial = schema['~run']({ value }, { abortEarly: true });
+    // Only `validate` may accept a value. A Valibot schema is a plain object, which a user can copy with a stricter one.
+    return trial.issues === undefined ? schema['~standard'].validate(value) : trial;
+  };
   return { schema: { '~standard': { validate } }, mayVisitAll: false };
 }
 
