@@ -54,7 +54,7 @@ const coreLayers = [
   'log/',
   'contracts/',
   'engine/',
-  '(abort-listeners|address-key|call-timeout|deferred|memory-limits|monotonic-clock|output|shared-lookup).ts',
+  '(abort-listeners|address-key|call-timeout|deferred|key-gaps|memory-limits|monotonic-clock|output|shared-lookup).ts',
   'memory/',
   'recording/',
   '(index|toolkit).ts',

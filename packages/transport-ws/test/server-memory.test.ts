@@ -81,10 +81,8 @@ describe('the heap of a schema', () => {
     const finished = deferred();
     const wait = vi.fn(() => finished.promise);
     const validate = (value: unknown) => (waitsIn === 'schema' ? wait().then(() => ({ value })) : { value });
-    const callOf = serve(hub, {
-      checked: withSchema({ '~standard': { validate } }, async () => void (await wait())),
-    });
-    const call = callOf(await join());
+    const checked = withSchema({ '~standard': { validate } }, async () => void (await wait()));
+    const call = serve(hub, { checked })(await join());
     const calls = [call('checked', input), call('checked', input)];
     await expect.poll(shortages).toMatchObject([{ action: 'delayed', method: 'checked' }]);
     expect(wait).toHaveBeenCalledOnce();
