@@ -51,9 +51,12 @@ export async function compareCalls(options: BenchOptions): Promise<Row[][]> {
   return [rows, await measureBundles(imports, cwd)];
 }
 
-/** Gives each candidate `durationMs` of processor time: one half to warm up, and the other for the rounds. */
+/**
+ * Gives each candidate `durationMs` of processor time to warm up, and half as much for the rounds. The warm-up is the
+ * longer part, because V8 optimizes a function only after thousands of calls, and its compiler's time is counted too.
+ */
 async function measureRow(pairs: readonly Pair[], title: string, job: Job, durationMs: number): Promise<Row> {
-  for (const pair of pairs) await microsecondsEach(pair, title, job, durationMs / 2);
+  for (const pair of pairs) await microsecondsEach(pair, title, job, durationMs);
   const results = await takeTurns(pairs, rounds, (pair) =>
     microsecondsEach(pair, title, job, durationMs / 2 / rounds),
   );
