@@ -142,10 +142,9 @@ describe('the heap of a schema', () => {
     const run = vi.fn((dataset: { value: unknown }, _config: object) => dataset);
     const standard = { vendor: 'valibot', validate: (value: unknown) => run({ value }, {}) };
     const schemaOf = (async: boolean) => ({ async, '~run': run, '~standard': standard });
-    const call = serve(hub, {
-      now: withSchema(schemaOf(false), () => 1),
-      later: withSchema(schemaOf(true), () => 1),
-    })(await join());
+    const now = withSchema(schemaOf(false), () => 1);
+    const later = withSchema(schemaOf(true), () => 1);
+    const call = serve(hub, { now, later })(await join());
     const value = Array(4000).fill(0);
     expect(await call('now', value)).toBe(1);
     await expect(call('later', value)).rejects.toMatchObject({ code: 'TOO_LARGE' });
