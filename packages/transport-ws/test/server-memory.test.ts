@@ -155,7 +155,8 @@ describe('the heap of a schema', () => {
     const { hub, join } = await start();
     const standard = { vendor: 'valibot', validate: () => ({ issues: [{ message: 'it is not allowed' }] }) };
     const schema = { async: false, '~run': (dataset: { value: unknown }) => dataset, '~standard': standard };
-    const call = serve(hub, { checked: withSchema(schema, () => 1) })(await join());
+    const checked = withSchema(schema, () => 1);
+    const call = serve(hub, { checked })(await join());
     await expect(call('checked', Array(4000).fill(0))).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
   });
 
