@@ -7,7 +7,7 @@ import { logThreadProgram } from './log-thread-program.js';
 
 const file = fileURLToPath(new URL('program.js', import.meta.url)).replaceAll('\\', '/');
 const types = `
-/** @import { ThreadCalls as Calls } from './log-thread-program.js' */
+/** @import { SharedMemory, ThreadCalls as Calls } from './log-thread-program.js' */
 /** @typedef {{ [N in keyof Calls]: (...args: Parameters<Calls[N]>) => Awaited<ReturnType<Calls[N]>> }} BlockingCalls */
 export {};`;
 const compilerOptions = {

@@ -214,8 +214,9 @@ async function interceptFiles() {
   intercept(fs, 'fs', synchronous);
   intercept(fs.promises, 'promises', functionsOf(fs.promises), reject);
   intercept(Object.getPrototypeOf(file), 'file', ofFiles, reject);
-  // The log makes its calls as messages to its thread.
+  // The log makes its calls as messages to its thread, or stores them in shared memory.
   intercept(Worker.prototype, 'thread', ['postMessage']);
+  intercept(Atomics, 'thread', ['store']);
   intercept(os, 'os', functionsOf(os));
   intercept(process, 'process', [
     'memoryUsage',
