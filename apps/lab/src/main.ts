@@ -30,6 +30,10 @@ const subcommands: Readonly<Record<string, Subcommand>> = {
     summary: 'compare the throughput, memory and failover of "synod etcd" with those of etcd',
     load: () => import('./etcd/command.js'),
   },
+  figures: {
+    summary: 'write the results of "npm run bench" into the guide "Benchmarks"',
+    load: () => import('./figures/command.js'),
+  },
   histories: {
     summary: 'check recorded client histories for linearizability (also: npm run histories)',
     load: () => import('./histories/command.js'),

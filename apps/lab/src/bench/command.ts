@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import * as os from 'node:os';
 import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { Command } from 'commander';
+import type { RunSetup } from '../figures/run.js';
 import { parseSeconds, someOf } from '../flags.js';
 import { alignedTable, type Row } from '../measuring.js';
 import { callPeers, compareCalls } from './calls/compare-calls.js';
@@ -39,6 +40,8 @@ interface Flags {
 
 interface Part {
   readonly title: string;
+  /** The packages that it installs, as `name@version`. */
+  readonly peers?: readonly string[];
   /** Returns the tables of results. */
   readonly measure: (options: BenchOptions) => Promise<readonly (readonly Row[])[]>;
 }
@@ -88,6 +91,7 @@ const parts: Readonly<Record<string, Part>> = {
   paxos: withPeers('paxos', paxos),
   calls: {
     title: `@synod/transport-ws, socket.io and ${callPeers.join(', ')}, installed temporarily: processor time of both ends for a call or item, and of the server for each delivered change`,
+    peers: callPeers,
     measure: compareCalls,
   },
   clients: {
@@ -98,10 +102,12 @@ const parts: Readonly<Record<string, Part>> = {
   balancer: withPeers('balancer', balancer),
   proxy: {
     title: `@synod/balancer/proxy and ${proxyPeers.join(', ')}, installed temporarily: processor time of the proxy`,
+    peers: proxyPeers,
     measure: compareProxies,
   },
   'etcd-client': {
     title: `@synod/etcd-client and ${etcd3Peer}, installed temporarily: processor time of the client`,
+    peers: [etcd3Peer],
     measure: compareEtcdClients,
   },
 };
@@ -123,36 +129,49 @@ export const command = new Command('bench')
     'in growth, transport, results, calls and the comparisons of core, raft, paxos, integrity and balancer: only the rows whose names contain one of the texts',
   )
   .option('--out <file>', 'also writes the tables to a file, as Markdown')
-  .option('--json <file>', 'also writes the results to a file')
+  .option('--json <file>', 'also writes the results to a file, for "npm run lab -- figures"')
   .addHelpText('after', '\nExample:\n  $ npm run bench -- --only engine,embedded --seconds 5')
   .action(run);
 
 async function run({ seconds, only, data, etcd, rows, json, out }: Flags): Promise<void> {
-  const results: Record<string, unknown> = { machine: machine(), seconds };
+  const selected = Object.entries(parts).filter(([name]) => only.includes(name));
+  const setup: RunSetup = {
+    day: new Date().toISOString().slice(0, 10),
+    machine: machine(),
+    seconds,
+    peers: selected.flatMap(([, { peers = [] }]) => peers),
+  };
+  const results: Record<string, unknown> = { ...setup };
   let markdown = '';
   const print = (text: string): void => {
     markdown += `${text}\n`;
     process.stdout.write(`${text}\n`);
   };
-  const day = new Date().toISOString().slice(0, 10);
   print(
-    `Measured on ${day} by \`npm run bench\` with ${results.machine}. Servers and clients share these cores.\n`,
+    `Measured on ${setup.day} by \`npm run bench\` with ${setup.machine}. Servers and clients share these cores.\n`,
   );
-  for (const [name, { title, measure }] of Object.entries(parts)) {
-    if (!only.includes(name)) continue;
+  // A run is long, so a part that fails does not end it, and the files are written after each part.
+  for (const [name, { title, measure }] of selected) {
     print(`### ${title}\n`);
     const directory = await temporaryDirectory('bench', data);
-    const tables = await measure({ directory, durationMs: seconds * 1000, etcd, rows }).finally(cleanUp);
-    for (const table of tables) print(`${alignedTable(table)}\n`);
-    results[name] = tables.flat();
+    try {
+      const tables = await measure({ directory, durationMs: seconds * 1000, etcd, rows }).finally(cleanUp);
+      for (const table of tables) print(`${alignedTable(table)}\n`);
+      results[name] = tables.flat();
+    } catch (error) {
+      print(`This part has failed. To repeat it, pass \`--only ${name}\`.\n`);
+      console.error(error);
+      process.exitCode = 1;
+    }
+    if (out !== undefined) await writeFile(out, markdown);
+    if (json !== undefined) await writeFile(json, `${JSON.stringify(results, undefined, 2)}\n`);
   }
-  if (out !== undefined) await writeFile(out, markdown);
-  if (json !== undefined) await writeFile(json, `${JSON.stringify(results, undefined, 2)}\n`);
 }
 
 function withPeers(name: string, comparison: Comparison): Part {
   return {
     title: `@synod/${name} and ${comparison.peers.join(', ')}, installed temporarily`,
+    peers: comparison.peers,
     measure: (options) => compare(comparison, options),
   };
 }

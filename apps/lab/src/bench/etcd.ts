@@ -22,7 +22,9 @@ export async function measureBesideEtcd({ directory: data, etcd: given }: BenchO
   const servers = version === undefined ? engines : serverKinds;
   const runner = hasGo ? runLoad : runJsonLoad;
   const results = new Comparison();
-  await measureSpeed({ servers, only, rounds, etcd, data, runner, withLibrary: true }, results);
+  // Only the Go program can time a failover.
+  const parts = hasGo ? [...only, 'failover'] : only;
+  await measureSpeed({ servers, only: parts, rounds, etcd, data, runner, withLibrary: true }, results);
   const setup = {
     etcd: version ?? 'not found: install it, or pass --etcd',
     "client of etcd's API": hasGo
