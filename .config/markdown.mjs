@@ -35,6 +35,8 @@ export function markdownProblems(file, text) {
     ...outdatedCopies(file, text),
     ...missingInstalls(text),
     ...longCells(withoutCode),
+    ...writtenTimings(withoutCode),
+    ...citedCommits(file, withoutCode),
   ];
 }
 
@@ -109,6 +111,24 @@ function longCells(text) {
     .map(({ index }) => ({ index, message: 'a cell has three sentences: explain the row below the table' }));
 }
 
+/** A timing that is written by hand is not renewed with the others, and soon contradicts them. */
+function writtenTimings(text) {
+  const blank = (part) => ' '.repeat(part.length);
+  const written = text.replace(generatedParts, blank).replace(copiesOfMarkdown, blank);
+  return [...written.matchAll(/\d[\d,.]* (µs|ns)\b/g)].map(({ 0: timing, index }) => ({
+    index,
+    message: `${timing} is written by hand: link to docs/guide/benchmarks.md, or copy one of its tables`,
+  }));
+}
+
+function citedCommits(file, text) {
+  if (path.basename(file) === 'CHANGELOG.md') return [];
+  return [...text.matchAll(/\bcommit `?[\da-f]{7,40}\b/gi)].map(({ index }) => ({
+    index,
+    message: 'a page cites no commit: describe the present state',
+  }));
+}
+
 /** Returns a file, or the lines between `#region NAME` and `#endregion NAME` in it, without markers. */
 function readSource(file, source) {
   const [name, region] = source.split('#');
@@ -121,7 +141,7 @@ function readSource(file, source) {
   if (lines === undefined) throw new Error(`${name} has no region ${region}, which ${file} copies`);
   return lines
     .replace(regionMarkers, '')
-    .replace(/^<!-- (copy \S+|end copy) -->\n+/gm, '')
+    .replace(/^<!-- (copy \S+|end copy|generated \S+|end generated) -->\n+/gm, '')
     .replace(new RegExp(`^${indent}`, 'gm'), '')
     .replace(/^\n+|\n+$/g, '');
 }

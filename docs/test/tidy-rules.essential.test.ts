@@ -26,6 +26,8 @@ const violations = [
   ['docs/marker.md', '<!-- copy ../package.json -->\n', ['must follow the marker']],
   ['docs/import.md', "import { a } from '@a/b/c';\n`npm install @a/bc`", ['must say "npm install @a/b"']],
   ['docs/cell.md', '| One. Two. Three |', ['three sentences']],
+  ['docs/timing.md', 'It takes 1.5 µs or 1,500 ns.', ['1.5 µs is written by hand', '1,500 ns is written']],
+  ['docs/diary.md', 'Measured at commit 0123abcd.', ['cites no commit']],
   ['docs/guide/README.md', '', ['has no link to docs/guide/unlisted.md']],
   ['.config/README.md', '', ['has no line about tidy.mjs']],
   ['package.json', '{"engines":{"node":">=26"},"dependencies":{}}', ['must equal those of']],
@@ -62,6 +64,8 @@ const correctFiles = {
   'apps/cluster/package.json': '{}',
   'docs/guide/unlisted.md': '',
   'docs/installs.md': "`npm install --save-dev a b`\nimport 'b/c';\nimport 'node:fs';\nimport './d.js';",
+  'docs/generated.md': '<!-- generated a -->\n1 µs\n<!-- end generated -->\n',
+  'docs/copied.md': '<!-- copy generated.md -->\n\n1 µs\n\n<!-- end copy -->\n',
   'docs/table.md': '| One. Two. | Three, with `a. b. c` |',
   'packages/raft/src/types.ts': 'interface AOptions { a?: Promise<void> | undefined; token?: string }',
 };
