@@ -7,7 +7,7 @@ import { WebSocket } from 'ws';
 import { isBun } from '../sockets/is-bun.js';
 import { Listener } from '../sockets/listener/listener.js';
 import type { PendingHandshakes } from '../sockets/listener/listener-limits.js';
-import { reusedMemory } from '../sockets/reused-memory.js';
+import { reusedFrames } from '../sockets/reused-memory.js';
 import { socketOptions } from '../sockets/socket-options.js';
 import { peerExpiryMs } from '../sockets/tls/peer-certificate.js';
 import { TlsIdentity } from '../sockets/tls/transport-tls.js';
@@ -52,7 +52,7 @@ export function createWebSocketTransport(options: WebSocketTransportOptions): We
   checkTokenIsNoPath(options.token ?? [], 'token', emitWarning);
   return new SocketTransport(settings, options.peers, {
     afterTurn,
-    memory: isBun ? undefined : reusedMemory,
+    memory: isBun ? undefined : reusedFrames,
     tls,
     peerExpiryMs,
     isUnprotected: checkExposure(options, settings),

@@ -1,5 +1,5 @@
 /** What the server and the client use of Node.js and `ws`. */
-import { reusedMemory } from '../../sockets/reused-memory.js';
+import { reusedMessages } from '../../sockets/reused-memory.js';
 import { socketOptions } from '../../sockets/socket-options.js';
 import type { LinkPlatform } from './batch-link.js';
 
@@ -7,7 +7,7 @@ const resolved = Promise.resolve();
 
 /** Memory and scheduling on Node.js. */
 export const nodeLinkPlatform: LinkPlatform = {
-  ...reusedMemory,
+  ...reusedMessages,
   // A tick that a promise callback requests runs after all other promise callbacks.
   afterTurn: (callback) => void resolved.then(() => process.nextTick(callback)),
 };
