@@ -22,6 +22,7 @@ const twoVersions = z.union([
   z.object({ first: z.string(), last: z.string() }),
   z.object({ name: z.string() }).transform(({ name }) => ({ first: name, last: name })),
 ]);
+const rowsOf = (length: number, row: object) => Array.from({ length }, () => row);
 const set = (schema: z.ZodType, stored: object, fields: object) =>
   updated<object>(schema, stored, (old) => ({ ...old, ...fields }));
 
@@ -246,6 +247,24 @@ describe('put', () => {
       { id: anyId, a_b: 1 },
     ],
     ['no derived field', withDouble, { n: 1 }, { n: 1 }],
+    [
+      'the ids of a long list that must not be shorter, but no derived field',
+      field(z.array(z.object({ id }).transform((row) => ({ ...row, size: 1 }))).min(9)),
+      { a: rowsOf(9, {}) },
+      { a: rowsOf(9, { id: anyId }) },
+    ],
+    [
+      'an id that only a late row lacks',
+      list({ id }),
+      { a: [...rowsOf(9, { id: 'x' }), {}] },
+      { a: [...rowsOf(9, { id: 'x' }), { id: anyId }] },
+    ],
+    [
+      'a default with the name __proto__',
+      z.any().transform((value) => ({ ['__proto__']: { n: 1 }, ...value })),
+      {},
+      JSON.parse('{"__proto__":{"n":1}}'),
+    ],
     ['no respelled key', lowercaseKeys, { a: { X: 1 } }, { a: { X: 1 } }],
     ['no default that is not JSON', field(z.any().default(() => new Set())), {}, {}],
     ['a coerced number', field(z.coerce.number()), { a: '5.50' }, { a: 5.5 }],
@@ -271,5 +290,39 @@ describe('put', () => {
     ],
   ])('stores %s', async (_, schema, value, expected) => {
     expect(await written(schema, value)).toEqual(expected);
+  });
+
+  it.each<[string, z.ZodType, value: object]>([
+    [
+      'a late row',
+      z
+        .object({ a: z.array(z.object({ isLate: z.boolean() })), status: z.unknown().default('on time') })
+        .transform((order) => (order.a.some((row) => row.isLate) ? { ...order, status: 'late' } : order)),
+      { a: [...rowsOf(50, { isLate: false }), { isLate: true }] },
+    ],
+    [
+      'a late field that has a generated default',
+      z.looseObject({ id }).transform((user) => ({ ...user, url: `/${user.id}` })),
+      { ...rowsOf(50, {}), id: 'x' },
+    ],
+    [
+      'the length of a list',
+      z.union([
+        field(z.array(z.object({})).min(50)).transform((list) => ({ ...list, kind: 'long' })),
+        field(z.array(z.object({}))).extend({ kind: z.string().default('short') }),
+      ]),
+      { a: rowsOf(50, {}) },
+    ],
+  ])('stores no field that is derived from %s', async (_, schema, value) => {
+    expect(await written(schema, value)).toEqual(value);
+  });
+
+  it('compares the numbers of a column no more often for more rows', async () => {
+    using compare = vi.spyOn(Set.prototype, 'symmetricDifference');
+    const schema = list({ email, n: z.number().transform(Math.round) });
+    await written(schema, { a: rowsOf(2, { email: 'X', n: 1.4 }) });
+    const count = compare.mock.calls.length;
+    await written(schema, { a: rowsOf(100, { email: 'X', n: 1.4 }) });
+    expect(compare).toHaveBeenCalledTimes(2 * count);
   });
 });

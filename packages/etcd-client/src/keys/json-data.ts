@@ -5,6 +5,7 @@ import { describeThrown, describeValue } from '@synod/core/toolkit';
 
 /** Stands for a part of a schema's output that JSON cannot represent. */
 export const notJson = '\0not JSON';
+const depthMax = 100;
 
 /**
  * Returns the JSON text of a value.
@@ -25,6 +26,8 @@ export function toJsonText(value: unknown): string {
 /** Returns a schema's output as a JSON text for comparisons. An instance of a class shows its public fields. */
 export function describeAsJson(output: unknown): string {
   try {
+    // A replacer makes `JSON.stringify` several times slower.
+    if (isJsonData(output, 0)) return JSON.stringify(output);
     const text: string | undefined = JSON.stringify(output, function (this: object, field, value: unknown) {
       return isLost(this, field, value) ? notJson : value;
     });
@@ -43,6 +46,18 @@ export function isPlainObject(value: unknown): value is Record<string, unknown> 
   if (Object.getPrototypeOf(prototype) !== null) return false;
   // Parsers of query strings derive their results from an empty dictionary.
   return Object.hasOwn(prototype, 'isPrototypeOf') || Reflect.ownKeys(prototype).length === 0;
+}
+
+/** Returns whether a value has only the types of parsed JSON. A deep one does not count, because it may contain itself. */
+function isJsonData(value: unknown, depth: number): boolean {
+  if (typeof value === 'number') return Number.isFinite(value);
+  if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean';
+  if (value === null) return true;
+  if (depth === depthMax || 'toJSON' in value) return false;
+  if (!Array.isArray(value) && !isPlainObject(value)) return false;
+  for (const part of Array.isArray(value) ? value : Object.values(value))
+    if (!isJsonData(part, depth + 1)) return false;
+  return true;
 }
 
 function refuseLoss(this: object, field: string, value: unknown): unknown {

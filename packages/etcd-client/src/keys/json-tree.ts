@@ -56,6 +56,13 @@ export function mapParts(tree: Tree, replace: (part: Tree, key: string | number)
   return copy;
 }
 
+/** Adds a field to a new object. An assignment would fail for an inherited name such as `__proto__`. */
+export function addField(fields: Record<string, Tree>, name: string, value: Tree): void {
+  if (name in fields)
+    Object.defineProperty(fields, name, { value, enumerable: true, writable: true, configurable: true });
+  else fields[name] = value;
+}
+
 /** Returns a copy of `fields` in which the named fields are as in `source`, or are missing as they are there. */
 export function withFields(fields: Fields, names: readonly string[], source: Tree): Fields {
   const all = new Map(Object.entries(fields));
@@ -87,7 +94,8 @@ export function contains(whole: Tree | undefined, part: Tree | undefined, isSame
       part.every((each, at) => contains(whole[at], each, isSame))
     );
   return (
-    isFields(whole) && Object.keys(part).every((name) => contains(partOf(whole, name), part[name], isSame))
+    isFields(whole) &&
+    Object.keys(part).every((name) => Object.hasOwn(whole, name) && contains(whole[name], part[name], isSame))
   );
 }
 

@@ -4,6 +4,7 @@
  */
 import { notJson } from './json-data.js';
 import {
+  addField,
   contains,
   covers,
   isEqual,
@@ -79,12 +80,17 @@ async function* candidatesFor(
 
 /** Returns `normalized` with {@link foreignValue} for the numbers of each path at which `input` has other numbers. */
 function withoutOtherNumbers(normalized: Tree, input: Tree): Tree {
-  if (contains(normalized, input)) return normalized;
+  if (
+    contains(normalized, input, (one, other) => one === other || spelledNumber(one) === spelledNumber(other))
+  )
+    return normalized;
   const given = numbersOf(input, spelledNumber);
   const kept = numbersOf(normalized, spelledNumber);
-  const isChanged = (path: string) => given.get(path)?.symmetricDifference(kept.get(path) ?? new Set()).size;
+  const changed = new Set<string>();
+  for (const [path, numbers] of given)
+    if (numbers.symmetricDifference(kept.get(path) ?? new Set()).size > 0) changed.add(path);
   const visit = (tree: Tree, path: string): Tree =>
-    typeof tree === 'number' && isChanged(path)
+    typeof tree === 'number' && changed.has(path)
       ? foreignValue
       : mapParts(tree, (part, key) => visit(part, pathTo(path, key)));
   return visit(normalized, '');
@@ -92,6 +98,7 @@ function withoutOtherNumbers(normalized: Tree, input: Tree): Tree {
 
 /** Returns the number that a scalar or its text spells. A number with too many digits is `NaN`, which equals no output. */
 function spelledNumber(scalar: Tree): number | undefined {
+  if (typeof scalar === 'number') return scalar;
   const text = typeof scalar === 'string' ? scalar : JSON.stringify(scalar);
   if (!/^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(text)) return undefined;
   return isRounded(parseExactly(text)) ? Number.NaN : Number(text);
@@ -109,6 +116,7 @@ async function namesOfDefaults(input: Tree, output: Tree, read: Read): Promise<S
     addNames(known, output, renamed);
     for (const name of renamed) added.delete(name);
   }
+  // A part of the value is not enough for this test: any row or field can decide whether the schema reads another.
   for (const name of [...added].slice(0, testsMax)) {
     const tested = withAdded(input, output, new Set([name]), foreignValue);
     if (hasSameValues(name, await read(tested), output)) added.delete(name);
@@ -132,8 +140,9 @@ function withAdded(input: Tree, output: Tree | undefined, names: ReadonlySet<str
   if (names.size === 0 || !isAligned(input, output)) return input;
   const copy = mapParts(input, (part, key) => withAdded(part, partOf(output, key), names, value));
   if (!isFields(copy) || !isFields(output)) return copy;
-  const added = Object.entries(output).filter(([name]) => names.has(name) && !Object.hasOwn(copy, name));
-  return { ...copy, ...Object.fromEntries(added.map(([name, part]) => [name, value ?? part])) };
+  for (const name of Object.keys(output))
+    if (names.has(name) && !Object.hasOwn(copy, name)) addField(copy, name, value ?? output[name] ?? null);
+  return copy;
 }
 
 /** Replaces scalars of `input` by those that `output` has in their places. */

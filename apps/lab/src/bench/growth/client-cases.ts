@@ -35,6 +35,23 @@ async function fill(client: Client, size: number) {
   return keys;
 }
 
+interface Line {
+  readonly id: number;
+  readonly text: string;
+  readonly isDone?: boolean;
+}
+
+/** A schema that trims a text and adds a default in each row. */
+const lines = {
+  '~standard': {
+    validate: (rows: unknown) => ({
+      value: (rows as Line[]).map(
+        ({ id, text, isDone = false }): Line => ({ id, text: text.trim(), isDone }),
+      ),
+    }),
+  },
+};
+
 /** The cases. */
 export const clientCases: readonly GrowthCase[] = [
   onStore('put and get', 'keys', 2000, async (client, size) => {
@@ -51,6 +68,11 @@ export const clientCases: readonly GrowthCase[] = [
   onStore('put', 'calls in flight', 100, async (client, size) => {
     const keys = client.keys<number>('users/');
     return { run: (turn) => Promise.all(numbered(size, (id) => keys.put(`${id}`, turn))), items: size };
+  }),
+  onStore('put a row that a schema normalizes', 'rows in a value', 500, async (client, size) => {
+    const keys = client.keys('lists/', lines);
+    const rows = numbered(size, (id) => ({ id, text: ' milk ' }));
+    return { run: () => keys.put('a', rows), items: size };
   }),
   onStore('put a mirrored key', 'keys', 2000, async (client, size) => {
     const keys = await fill(client, size);
