@@ -63,6 +63,26 @@ it('gives up on causes that are too large, and leaves no empty error at the end'
   expect(errors.at(-1)).toMatchObject({ name: 'Error', message: 'x' });
 });
 
+it.each([
+  ['objects', (row: object) => ({ row })],
+  ['arrays', (row: object) => [row]],
+])('reads no more of a list of %s that is too large if it is longer', (_, wrap) => {
+  let reads = 0;
+  const row = Object.defineProperty([], 0, { enumerable: true, get: () => reads++ });
+  const readsFor = (length: number) => {
+    const rows = Array(length).fill(wrap(row));
+    reads = 0;
+    expect(copyOf(Object.assign(new Error('large'), { rows }))).not.toHaveProperty('rows');
+    return reads;
+  };
+  expect(readsFor(10_000)).toBe(readsFor(5000));
+});
+
+it('keeps a list that just fits', () => {
+  const rows = Array(8000).fill(0);
+  expect(copyOf(Object.assign(new Error('large'), { rows }))).toHaveProperty('rows.length', 8000);
+});
+
 it('ends a cycle of causes, and skips one that cannot be inspected', () => {
   const first = new Error('first');
   first.cause = new Error('second', { cause: first });

@@ -1,6 +1,6 @@
 /** Copies what a handler has thrown to plain data, with its causes, and makes errors of that data again. */
 import { CopyBudget } from '../state/copy-budget.js';
-import { copyPlain, isPlainPrototype, plainSize } from '../state/plain-data.js';
+import { type CopyListener, copyPlain, isPlainPrototype, plainSize } from '../state/plain-data.js';
 
 /** What was thrown, as plain data. It is stored in the log and in snapshots. */
 export type Thrown = Copy & {
@@ -29,13 +29,16 @@ const causeNames = ['cause', 'errors', 'error', 'suppressed'];
 const causeDepth = 2;
 /** What a property that is left out takes of the room for causes. This limits the time for copies that are discarded. */
 const omissionBytes = 1024;
+/** What a member of an object or an array adds at least to its `plainSize`. */
+const memberBytesMin = 8;
 /** How many members of a value are searched for an error. No more than this fit in the room for causes. */
 const membersMax = 4096;
 
 /** Copies a thrown value. Properties that are too large or not plain data are left out. */
 export function copyThrown(thrown: unknown): Thrown {
-  const copy = copyOf(thrown, 0, (bytes) => bytes <= propertyBytesMax);
-  const causes = isError(thrown) || holdsErrors(thrown) ? causesOf(thrown) : [];
+  const isHolder = holdsErrors(thrown);
+  const copy = copyOf(thrown, isHolder, 0, (bytes) => bytes <= propertyBytesMax);
+  const causes = isError(thrown) || isHolder ? causesOf(thrown) : [];
   return causes.length === 0 ? copy : { ...copy, causes };
 }
 
@@ -62,10 +65,11 @@ function causesOf(thrown: object): Cause[] {
       for (const [name, value] of referencesOf(owner)) {
         if (path.includes(value)) continue;
         if (!fits(plainSize({ holder, name, error: {} }))) return causes;
-        const copy = copyOf(value, causeDepth, fits);
+        const isHolder = holdsErrors(value);
+        const copy = copyOf(value, isHolder, causeDepth, fits);
         if (bytesLeft < 0) return causes;
         causes.push({ holder, name, ...copy });
-        if (isError(value) || holdsErrors(value))
+        if (isError(value) || isHolder)
           holders.push({ holder: causes.length, owner: value, path: [...path, value] });
       }
   } catch {
@@ -83,12 +87,14 @@ function* referencesOf(owner: object): Generator<[name: string, value: unknown]>
         yield [name.toWellFormed(), value];
 }
 
-/** @param fits - Returns whether there is room for a property of this size, which is infinite if it has no copy. */
-function copyOf(thrown: unknown, depth: number, fits: (bytes: number) => boolean): Copy {
+/**
+ * @param isHolder - The result of {@link holdsErrors}.
+ * @param fits - Returns whether there is room for a property of this size, which is infinite if it has no copy.
+ */
+function copyOf(thrown: unknown, isHolder: boolean, depth: number, fits: (bytes: number) => boolean): Copy {
   const copy = (read: () => unknown): unknown => {
     try {
-      // A copy takes at most about 30 times its `plainSize`, unless it has gaps between integer keys.
-      const made = copyPlain(read(), 'the error', depth, new CopyBudget('the error', 64 * propertyBytesMax));
+      const made = copyPlain(read(), 'the error', depth, newCopyLimit());
       return fits(plainSize(made)) ? made : undefined;
     } catch {
       fits(Number.POSITIVE_INFINITY);
@@ -96,13 +102,25 @@ function copyOf(thrown: unknown, depth: number, fits: (bytes: number) => boolean
     }
   };
   // Its members follow as causes.
-  if (holdsErrors(thrown)) return { value: copy(() => (Array.isArray(thrown) ? [] : {})) };
+  if (isHolder) return { value: copy(() => (Array.isArray(thrown) ? [] : {})) };
   if (!isError(thrown)) return { value: copy(() => displayed(thrown)) };
   const name = copy(() => (thrown.name === 'Error' ? thrown.constructor.name : thrown.name));
   const isBug = bugs.some((type) => thrown instanceof type);
   const keys = new Set(['message', ...Object.keys(thrown), ...(isBug ? ['stack'] : [])]);
   const properties = Array.from(keys, (key) => copy(() => ({ [key]: displayed(Reflect.get(thrown, key)) })));
   return { error: Object.assign({}, ...properties, { name }) };
+}
+
+/** Stops a copy once it is known to be too large. Many causes can refer to the same large data. */
+function newCopyLimit(): CopyListener {
+  // A copy takes at most about 30 times its `plainSize`, unless it has gaps between integer keys.
+  const memory = new CopyBudget('the error', 64 * propertyBytesMax);
+  const size = new CopyBudget('the error', propertyBytesMax);
+  return {
+    reserve: (bytes) => memory.reserve(bytes),
+    copying: (names) => size.reserve(memberBytesMin * names.length),
+    copied: (_, copy) => size.reserve(Array.isArray(copy) ? memberBytesMin * copy.length : 0),
+  };
 }
 
 function restore(copy: Copy): unknown {
