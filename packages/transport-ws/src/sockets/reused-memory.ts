@@ -1,4 +1,4 @@
-/** Reuses the memory of outgoing messages on Node.js, which saves page faults and garbage collections. */
+/** Reuses the memory of messages on Node.js, which saves page faults and garbage collections. */
 import { type MessageMemory, shortBytesMax } from './message-memory.js';
 
 /** Only the latest spare buffers are tried. That is more than a stream's window of long items, or a frame and its pieces. */
@@ -7,8 +7,11 @@ const triesMax = 8;
 /** The memory of the mesh's frames. Its short frames share blocks, which must not be reused. */
 export const reusedFrames = createReusedMemory(shortBytesMax, triesMax);
 
+/** Messages between servers and clients of up to this length share the blocks of `Buffer`. */
+export const pooledBytesMax = 4096;
+
 /** The memory of the messages between servers and clients. A change of a topic needs one buffer for each subscriber. */
-export const reusedMessages = createReusedMemory(4096, 1024);
+export const reusedMessages = createReusedMemory(pooledBytesMax, 1024);
 
 /**
  * @param cheapBytesMax - The memory of a message up to this length is not reused.
