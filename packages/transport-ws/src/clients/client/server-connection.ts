@@ -12,8 +12,9 @@ import { Liveness } from './liveness.js';
 /** Who a client was on one connection. */
 export interface Login {
   readonly id: string;
-  /** The credentials and headers that it has sent. */
-  readonly proof: string;
+  readonly credentials: string;
+  /** Whether the id may depend on headers, such as cookies. */
+  readonly usesHeaders: boolean;
 }
 
 /** The client, as a connection sees it. */
@@ -33,7 +34,7 @@ export function connect(
   let socket: ClientSocket | undefined;
   /** `undefined` until the connection is up. */
   let liveness: Liveness | undefined;
-  let proof = '';
+  let sentCredentials = '';
   let isEnded = false;
   const end = (reason: string, code?: number): void => {
     if (isEnded) return;
@@ -52,7 +53,7 @@ export function connect(
       stopTimer();
       liveness = new Liveness(link, clock, welcome.heartbeatMs, () => end('the server is silent'));
       link.open(socket, welcome.limits);
-      listener.onUp({ id: welcome.id, proof });
+      listener.onUp({ id: welcome.id, credentials: sentCredentials, usesHeaders: welcome.usesHeaders });
     } catch (error) {
       end(describeThrown(error));
     }
@@ -64,7 +65,7 @@ export function connect(
   Promise.all([credentials().catch(fail('credentials')), headers().catch(fail('headers'))])
     .then(([text, fields]) => {
       if (isEnded) return;
-      proof = JSON.stringify([text, fields]);
+      sentCredentials = text;
       const hello = writeHello({ limits, credentials: text, instance, needsPieces: platform.needsPieces });
       const onOpen = () => socket?.send(hello, () => {});
       const onBytes = (length: number) => liveness?.onBytes(length);

@@ -69,7 +69,8 @@ const drainReasons: Readonly<Record<DrainCause, string>> = {
 /** It is not retryable, because a retry would run the call as the new user. */
 const userChanged: Failure = {
   code: 'NOT_CONNECTED',
-  message: 'the client has reconnected as another user while the call waited',
+  message:
+    'the client has reconnected under another id while the call waited: if it is the same user, authenticate must return the same id',
   effect: 'none',
   retryable: false,
 };
@@ -258,9 +259,14 @@ class Client implements WebSocketClient {
   }
 }
 
-/** A new id alone is no other user: a server may give an anonymous client one for each connection. */
+/**
+ * A server may give an anonymous client a new id for each connection. That is no other user, provided that the server knew
+ * nothing new about the client: it got the same credentials, and has ignored the headers.
+ */
 function isOtherUser(last: Login, next: Login): boolean {
-  return last.id !== next.id && last.proof !== next.proof;
+  return (
+    last.id !== next.id && (last.credentials !== next.credentials || last.usesHeaders || next.usesHeaders)
+  );
 }
 
 function finishingOf({ exchange }: BatchLink): Finishing {

@@ -5,7 +5,7 @@
  * ```text
  * hello    u8 99, varint least version, varint greatest version, limits, string credentials,
  *          string instance, boolean needsPieces
- * welcome  varint version, limits, varint heartbeat period in milliseconds, string id
+ * welcome  varint version, limits, varint heartbeat period in milliseconds, string id, boolean usesHeaders
  *
  * limits: varint messageBytesMax, varint callsOpenMax, varint callBytesMax
  * ```
@@ -40,6 +40,8 @@ export interface Welcome {
   readonly heartbeatMs: number;
   /** The id that the server has given the client. */
   readonly id: string;
+  /** Whether the server has looked at the headers to choose the id. A browser or a proxy sets some without the client's knowledge. */
+  readonly usesHeaders: boolean;
 }
 
 /** Codes of close frames. Those below 4000 are standard (RFC 6455 §7.4). A client reconnects after all but `refused`. */
@@ -91,8 +93,10 @@ export function readHello(message: Uint8Array): Hello | undefined {
 }
 
 /** Encodes a welcome. */
-export function writeWelcome({ limits, heartbeatMs, id }: Welcome): Uint8Array {
-  return write([version, ...numbersOf(limits), heartbeatMs], id).view();
+export function writeWelcome({ limits, heartbeatMs, id, usesHeaders }: Welcome): Uint8Array {
+  const writer = write([version, ...numbersOf(limits), heartbeatMs], id);
+  writer.boolean(usesHeaders);
+  return writer.view();
 }
 
 /**
@@ -103,7 +107,12 @@ export function writeWelcome({ limits, heartbeatMs, id }: Welcome): Uint8Array {
 export function readWelcome(message: Uint8Array): Welcome {
   const reader = new ByteReader(message);
   if (reader.varint() !== version) throw new DecodeError('the url is not that of a server');
-  return { limits: readLimits(reader), heartbeatMs: reader.varint(), id: reader.string() };
+  return {
+    limits: readLimits(reader),
+    heartbeatMs: reader.varint(),
+    id: reader.string(),
+    usesHeaders: reader.boolean(),
+  };
 }
 
 function write(numbers: readonly number[], text: string): ByteWriter {

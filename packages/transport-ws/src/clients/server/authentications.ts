@@ -49,7 +49,15 @@ export class Authentications<Identity extends ClientIdentity> {
     const { controller, disconnected } = this.#begin(connection);
     const { signal } = controller;
     try {
-      const identity = await authenticate({ credentials, headers, remote: connection.remote, signal });
+      const identity = await authenticate({
+        credentials,
+        get headers() {
+          connection.usesHeaders = true;
+          return headers;
+        },
+        remote: connection.remote,
+        signal,
+      });
       this.#forget(connection);
       if (connection.isEnded) return;
       if (!identity) return connection.end('the server refused the credentials', closeCode.refused);

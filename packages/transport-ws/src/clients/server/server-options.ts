@@ -41,7 +41,10 @@ export interface ClientIdentity {
 export interface AuthenticationRequest {
   /** The client's option `credentials`; the empty string if it has none. */
   readonly credentials: string;
-  /** The headers of the HTTP upgrade, including a browser's cookies. */
+  /**
+   * The headers of the HTTP upgrade, including a browser's cookies. If you read them, a client that reconnects under a new
+   * id counts as another user, and its waiting calls fail.
+   */
   readonly headers: IncomingHttpHeaders;
   /** The address and port of the client, or of the proxy in front of the server. */
   readonly remote: string;
