@@ -83,8 +83,9 @@ if (needsBuild && (await runTasks('build', ['build']))) {
   const checking = runChecks(['seeds', 'simulation'], { lowPriority: true });
   for (const group of ['smoke', 'tests', 'slow']) await runTests(group);
   await checking;
-  await runChecks(['release', 'docs']);
-  for (const group of ['essentials', 'processes']) await runTests(group);
+  // The essential tests mostly wait, and use only free ports. Other process tests need the ports of the release's examples.
+  await Promise.all([runChecks(['release', 'docs']), runTests('essentials')]);
+  await runTests('processes');
 }
 report();
 
