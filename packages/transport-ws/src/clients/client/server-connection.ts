@@ -4,18 +4,13 @@ import { describeThrown } from '@synod/core/toolkit';
 import { platform } from '#client-platform';
 import { printable } from '../../calls/printable.js';
 import type { BatchLink } from '../link/batch-link.js';
-import { closeCode, readWelcome, writeHello } from '../link/link-handshake.js';
+import { closeCode, readWelcome, type Welcome, writeHello } from '../link/link-handshake.js';
 import type { ClientSettings } from './client-options.js';
 import type { ClientSocket } from './client-socket.js';
 import { Liveness } from './liveness.js';
 
 /** Who a client was on one connection. */
-export interface Login {
-  readonly id: string;
-  readonly credentials: string;
-  /** Whether the id may depend on headers, such as cookies. */
-  readonly usesHeaders: boolean;
-}
+export type Login = Pick<Welcome, 'id' | 'isAnonymous'>;
 
 /** The client, as a connection sees it. */
 export interface ConnectionListener {
@@ -34,7 +29,6 @@ export function connect(
   let socket: ClientSocket | undefined;
   /** `undefined` until the connection is up. */
   let liveness: Liveness | undefined;
-  let sentCredentials = '';
   let isEnded = false;
   const end = (reason: string, code?: number): void => {
     if (isEnded) return;
@@ -53,7 +47,7 @@ export function connect(
       stopTimer();
       liveness = new Liveness(link, clock, welcome.heartbeatMs, () => end('the server is silent'));
       link.open(socket, welcome.limits);
-      listener.onUp({ id: welcome.id, credentials: sentCredentials, usesHeaders: welcome.usesHeaders });
+      listener.onUp(welcome);
     } catch (error) {
       end(describeThrown(error));
     }
@@ -65,7 +59,6 @@ export function connect(
   Promise.all([credentials().catch(fail('credentials')), headers().catch(fail('headers'))])
     .then(([text, fields]) => {
       if (isEnded) return;
-      sentCredentials = text;
       const hello = writeHello({ limits, credentials: text, instance, needsPieces: platform.needsPieces });
       const onOpen = () => socket?.send(hello, () => {});
       const onBytes = (length: number) => liveness?.onBytes(length);

@@ -259,14 +259,9 @@ class Client implements WebSocketClient {
   }
 }
 
-/**
- * A server may give an anonymous client a new id for each connection. That is no other user, provided that the server knew
- * nothing new about the client: it got the same credentials, and has ignored the headers.
- */
+/** A server may give an anonymous client a new id for each connection. */
 function isOtherUser(last: Login, next: Login): boolean {
-  return (
-    last.id !== next.id && (last.credentials !== next.credentials || last.usesHeaders || next.usesHeaders)
-  );
+  return last.id !== next.id && !(last.isAnonymous && next.isAnonymous);
 }
 
 function finishingOf({ exchange }: BatchLink): Finishing {

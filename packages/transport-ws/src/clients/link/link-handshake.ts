@@ -5,7 +5,7 @@
  * ```text
  * hello    u8 99, varint least version, varint greatest version, limits, string credentials,
  *          string instance, boolean needsPieces
- * welcome  varint version, limits, varint heartbeat period in milliseconds, string id, boolean usesHeaders
+ * welcome  varint version, limits, varint heartbeat period in milliseconds, string id, boolean isAnonymous
  *
  * limits: varint messageBytesMax, varint callsOpenMax, varint callBytesMax
  * ```
@@ -40,8 +40,8 @@ export interface Welcome {
   readonly heartbeatMs: number;
   /** The id that the server has given the client. */
   readonly id: string;
-  /** Whether the server has looked at the headers to choose the id. A browser or a proxy sets some without the client's knowledge. */
-  readonly usesHeaders: boolean;
+  /** Whether the server has chosen the id without a look at the credentials or headers, so that it names no user. */
+  readonly isAnonymous: boolean;
 }
 
 /** Codes of close frames. Those below 4000 are standard (RFC 6455 §7.4). A client reconnects after all but `refused`. */
@@ -93,9 +93,9 @@ export function readHello(message: Uint8Array): Hello | undefined {
 }
 
 /** Encodes a welcome. */
-export function writeWelcome({ limits, heartbeatMs, id, usesHeaders }: Welcome): Uint8Array {
+export function writeWelcome({ limits, heartbeatMs, id, isAnonymous }: Welcome): Uint8Array {
   const writer = write([version, ...numbersOf(limits), heartbeatMs], id);
-  writer.boolean(usesHeaders);
+  writer.boolean(isAnonymous);
   return writer.view();
 }
 
@@ -111,7 +111,7 @@ export function readWelcome(message: Uint8Array): Welcome {
     limits: readLimits(reader),
     heartbeatMs: reader.varint(),
     id: reader.string(),
-    usesHeaders: reader.boolean(),
+    isAnonymous: reader.boolean(),
   };
 }
 

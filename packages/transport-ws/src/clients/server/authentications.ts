@@ -50,9 +50,12 @@ export class Authentications<Identity extends ClientIdentity> {
     const { signal } = controller;
     try {
       const identity = await authenticate({
-        credentials,
+        get credentials() {
+          connection.isAnonymous = false;
+          return credentials;
+        },
         get headers() {
-          connection.usesHeaders = true;
+          connection.isAnonymous = false;
           return headers;
         },
         remote: connection.remote,

@@ -57,8 +57,8 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
   handle: Connection | undefined;
   /** A later connection has a greater number. */
   readonly serial = ++lastSerial;
-  /** Whether `authenticate` has read the headers of this connection. */
-  usesHeaders = false;
+  /** `false` once `authenticate` has read the credentials or the headers. */
+  isAnonymous = true;
   countedBytes = 0;
   isEnded = false;
   readonly #socket: WebSocket;
@@ -128,7 +128,7 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
     const { limits, heartbeatMs, clock } = settings;
     const { id, expiresAt } = identity;
     invariant(this.#hello !== undefined, 'a client is admitted only after its hello');
-    this.#socket.send(writeWelcome({ limits, heartbeatMs, id, usesHeaders: this.usesHeaders }));
+    this.#socket.send(writeWelcome({ limits, heartbeatMs, id, isAnonymous: this.isAnonymous }));
     this.#partialBytes = 0;
     this.handle = handle;
     this.#heap = heap.join(id);

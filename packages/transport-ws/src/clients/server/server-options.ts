@@ -37,14 +37,14 @@ export interface ClientIdentity {
   readonly expiresAt?: Date | undefined;
 }
 
-/** What `authenticate` gets. */
+/**
+ * What `authenticate` gets. If it reads `credentials` or `headers`, a client that reconnects under another id counts as
+ * another user, and its waiting calls fail.
+ */
 export interface AuthenticationRequest {
   /** The client's option `credentials`; the empty string if it has none. */
   readonly credentials: string;
-  /**
-   * The headers of the HTTP upgrade, including a browser's cookies. If you read them, a client that reconnects under a new
-   * id counts as another user, and its waiting calls fail.
-   */
+  /** The headers of the HTTP upgrade, including a browser's cookies. */
   readonly headers: IncomingHttpHeaders;
   /** The address and port of the client, or of the proxy in front of the server. */
   readonly remote: string;
