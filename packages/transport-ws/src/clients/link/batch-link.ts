@@ -46,14 +46,14 @@ interface PartialItem {
 
 /** Maximum size of a message with several items. */
 export const batchBytesMax = 64 * 1024;
+/** A batch has at least this much memory from its second item on. */
+const grownBytesMin = 1024;
 /** At this size the send queue is full. The item that fills it may have any size. */
 const queueBytesMax = 1024 * 1024;
 /** The tag and the length of an item take at most this many bytes. */
 const prefixBytesMax = 6;
 
 const head = new ByteWriter();
-/** The writer of the last batch, for the next batch of any link. */
-let spareBatch: ByteWriter | undefined;
 
 /** One connection's link. Calls that are made before {@link open} wait for it. */
 export class BatchLink implements ExchangeLink {
@@ -74,8 +74,8 @@ export class BatchLink implements ExchangeLink {
   /** The long item whose pieces are arriving. */
   #partial: PartialItem | undefined;
   #batch: ByteWriter | undefined;
-  /** Whether the batch has several items. A single item is written straight into the memory of its message. */
-  #hasSeveral = false;
+  /** Size of the batch's memory. It becomes the memory of the message, and at first holds just one item. */
+  #batchCapacity = 0;
   /** Number of messages that wait in the socket. */
   #writes = 0;
   #room: Deferred<boolean> | undefined;
@@ -153,7 +153,7 @@ export class BatchLink implements ExchangeLink {
     const isAlone = bytes > batchBytesMax;
     const fits =
       earlier !== undefined && earlier.length + bytes <= Math.min(batchBytesMax, this.messageBytesMax);
-    const writer = fits ? this.#extend(earlier) : new ByteWriter(this.#platform.allocate(bytes));
+    const writer = fits ? this.#extend(earlier, bytes) : this.#allocate(bytes);
     const lengthBefore = writer.length;
     writer.u8(itemTag[item.type]);
     writer.varint(bodyBytes);
@@ -162,7 +162,7 @@ export class BatchLink implements ExchangeLink {
     this.queuedBytes += writer.length - lengthBefore;
     if (!fits) {
       this.#batch = isAlone ? undefined : writer;
-      if (earlier !== undefined) this.#sendBatch(earlier);
+      if (earlier !== undefined) this.#send(earlier.view());
       if (isAlone) this.#send(writer.view());
       else if (this.#writes === 0) this.#platform.afterTurn(() => this.flush());
     }
@@ -178,7 +178,7 @@ export class BatchLink implements ExchangeLink {
   flush(): void {
     const batch = this.#batch;
     this.#batch = undefined;
-    if (batch !== undefined) this.#sendBatch(batch);
+    if (batch !== undefined) this.#send(batch.view());
   }
 
   /** Drops what is queued, and fails all calls. */
@@ -200,24 +200,19 @@ export class BatchLink implements ExchangeLink {
     this.exchange.receive(partial.tag, partial.body);
   }
 
-  /** Returns the writer for a further item of the batch. */
-  #extend(batch: ByteWriter): ByteWriter {
-    if (this.#hasSeveral) return batch;
-    this.#hasSeveral = true;
-    this.#batch = spareBatch ?? new ByteWriter();
-    spareBatch = undefined;
-    this.#batch.raw(batch.view());
-    return this.#batch;
+  #allocate(capacity: number): ByteWriter {
+    this.#batchCapacity = capacity;
+    return new ByteWriter(this.#platform.allocate(capacity));
   }
 
-  #sendBatch(batch: ByteWriter): void {
-    if (!this.#hasSeveral) return this.#send(batch.view());
-    this.#hasSeveral = false;
-    const message = this.#platform.allocate(batch.length);
-    message.set(batch.view());
-    batch.clear();
-    spareBatch = batch;
-    this.#send(message);
+  /** Returns the writer of the batch, with room for further bytes. */
+  #extend(batch: ByteWriter, bytes: number): ByteWriter {
+    const neededBytes = batch.length + bytes;
+    if (neededBytes <= this.#batchCapacity) return batch;
+    this.#batch = this.#allocate(Math.min(Math.max(2 * neededBytes, grownBytesMin), batchBytesMax));
+    this.#batch.raw(batch.view());
+    this.#platform.release?.(batch.view());
+    return this.#batch;
   }
 
   #send(message: Uint8Array): void {
