@@ -48,6 +48,8 @@ interface PartialItem {
 export const batchBytesMax = 64 * 1024;
 /** A batch has at least this much memory from its second item on. */
 const grownBytesMin = 1024;
+/** Limit on the room that a batch gets for further items. No budget counts that memory while the message waits. */
+const spareBytesMax = 8 * 1024;
 /** At this size the send queue is full. The item that fills it may have any size. */
 const queueBytesMax = 1024 * 1024;
 /** The tag and the length of an item take at most this many bytes. */
@@ -209,7 +211,8 @@ export class BatchLink implements ExchangeLink {
   #extend(batch: ByteWriter, bytes: number): ByteWriter {
     const neededBytes = batch.length + bytes;
     if (neededBytes <= this.#batchCapacity) return batch;
-    this.#batch = this.#allocate(Math.min(Math.max(2 * neededBytes, grownBytesMin), batchBytesMax));
+    const spareBytes = Math.min(neededBytes, spareBytesMax);
+    this.#batch = this.#allocate(Math.min(Math.max(neededBytes + spareBytes, grownBytesMin), batchBytesMax));
     this.#batch.raw(batch.view());
     this.#platform.release?.(batch.view());
     return this.#batch;
