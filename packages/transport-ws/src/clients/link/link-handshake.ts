@@ -40,7 +40,7 @@ export interface Welcome {
   readonly heartbeatMs: number;
   /** The id that the server has given the client. */
   readonly id: string;
-  /** Whether the server has chosen the id without a look at the credentials or headers, so that it names no user. */
+  /** Whether the server has chosen the id without a look at the credentials, headers or address, so that it names no user. */
   readonly isAnonymous: boolean;
 }
 

@@ -7,7 +7,7 @@ import { createGuardedController } from '../../calls/guarded-signal.js';
 import { closeCode } from '../link/link-handshake.js';
 import type { ClientConnection } from './client-connection.js';
 import { renewalMs } from './expiry.js';
-import type { ClientIdentity, ServerSettings } from './server-options.js';
+import type { AuthenticationRequest, ClientIdentity, ServerSettings } from './server-options.js';
 
 const idCharactersMax = 256;
 
@@ -49,18 +49,7 @@ export class Authentications<Identity extends ClientIdentity> {
     const { controller, disconnected } = this.#begin(connection);
     const { signal } = controller;
     try {
-      const identity = await authenticate({
-        get credentials() {
-          connection.isAnonymous = false;
-          return credentials;
-        },
-        get headers() {
-          connection.isAnonymous = false;
-          return headers;
-        },
-        remote: connection.remote,
-        signal,
-      });
+      const identity = await authenticate(requestOf(connection, credentials, headers, signal));
       this.#forget(connection);
       if (connection.isEnded) return;
       if (!identity) return connection.end('the server refused the credentials', closeCode.refused);
@@ -108,6 +97,31 @@ export class Authentications<Identity extends ClientIdentity> {
     authentication?.stopTimer();
     return authentication;
   }
+}
+
+/** Returns the argument of `authenticate`. The client stays anonymous until something is read that could identify it. */
+function requestOf(
+  connection: ClientConnection,
+  credentials: string,
+  headers: IncomingHttpHeaders,
+  signal: AbortSignal,
+): AuthenticationRequest {
+  const reveal = <Value>(value: Value): Value => {
+    connection.isAnonymous = false;
+    return value;
+  };
+  return {
+    get credentials() {
+      return reveal(credentials);
+    },
+    get headers() {
+      return reveal(headers);
+    },
+    get remote() {
+      return reveal(connection.remote);
+    },
+    signal,
+  };
 }
 
 function parseId({ id }: ClientIdentity): string {

@@ -57,7 +57,7 @@ export class ClientConnection implements LinkSocket, HeartbeatCallbacks, BufferH
   handle: Connection | undefined;
   /** A later connection has a greater number. */
   readonly serial = ++lastSerial;
-  /** `false` once `authenticate` has read the credentials or the headers. */
+  /** `false` once `authenticate` has read the credentials, the headers or the address. */
   isAnonymous = true;
   countedBytes = 0;
   isEnded = false;

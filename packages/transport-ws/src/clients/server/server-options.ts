@@ -38,8 +38,8 @@ export interface ClientIdentity {
 }
 
 /**
- * What `authenticate` gets. If it reads `credentials` or `headers`, a client that reconnects under another id counts as
- * another user, and its waiting calls fail.
+ * What `authenticate` gets. If it reads `credentials`, `headers` or `remote`, a client that reconnects under another id
+ * counts as another user, and its waiting calls fail.
  */
 export interface AuthenticationRequest {
   /** The client's option `credentials`; the empty string if it has none. */
