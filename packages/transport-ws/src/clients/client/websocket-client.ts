@@ -70,7 +70,7 @@ const drainReasons: Readonly<Record<DrainCause, string>> = {
 const userChanged: Failure = {
   code: 'NOT_CONNECTED',
   message:
-    'the client has reconnected under another id while the call waited: an authenticate that reads credentials, headers or remote must return the same id for the same user or guest',
+    'the client has reconnected under another id while the call waited: a server that reads credentials, headers or remote must give the same id to the same user or guest',
   effect: 'none',
   retryable: false,
 };
