@@ -10,7 +10,8 @@ const host = '127.0.0.1';
 const usualPort = 4173;
 
 // With `dev`, it looks for a file at each request, and so finds the files of a later build.
-const sendFile = sirv(fileURLToPath(site), { dev: true, onNoMatch: sendNotFound });
+// Without `etag`, it would send `no-store`, which keeps pages out of a browser's back/forward cache.
+const sendFile = sirv(fileURLToPath(site), { dev: true, etag: true, onNoMatch: sendNotFound });
 const server = createServer((request, response) => {
   // The links of a directory's page are relative, so its address needs the final slash. GitHub Pages adds it too.
   const [, path, query = ''] = /^((?:\/[\w-]+)+)(\?.*)?$/.exec(request.url) ?? [];
