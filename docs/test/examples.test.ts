@@ -30,7 +30,7 @@ it('the example over WebSocket survives three broken connections', async () => {
 
 it('in the guide to machines, a booking logs once, and an error keeps its name', async () => {
   const output = await runExample('handler-rules.js');
-  expect(output).toBe('2000-01-01T00:00:00.000Z book: A1 is booked\nSeatTaken\n');
+  expect(output).toBe('2000-01-01T00:00:00.000Z book: A1 is booked\nbooked\ntaken\nInvalidSeat\n');
 });
 
 it('a machine and keys keep an instant, a date and a zoned time', async () => {
