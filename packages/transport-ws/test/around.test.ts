@@ -88,6 +88,28 @@ it('stops a running stream by throwing, and the effect is unknown even for a ref
   await expect.poll(() => hub.counts.running).toBe(0);
 });
 
+it.each(['leaves the loop', 'loses its connection'])(
+  'learns that a stream is unfinished if its caller %s, which is no failure of the handler',
+  async (end) => {
+    const outcome = deferred<unknown>();
+    const { hub, call } = await connect(async ({ signal }, next) => {
+      try {
+        outcome.resolve(await next());
+      } catch (error) {
+        outcome.resolve(error === signal.reason && 'rejected with the reason');
+        throw error;
+      }
+    });
+    const items = call.stream('count', { items: 1e9, bytes: 1000 });
+    await items.next();
+    if (end === 'leaves the loop') await items.return?.();
+    else hub.server.disconnect('ada');
+    expect([await outcome.promise, hub.counts.running]).toEqual(['rejected with the reason', 0]);
+    await call('echo', 1).catch(() => {});
+    expect(hub.events.filter(({ type }) => type === 'handlerFailed')).toEqual([]);
+  },
+);
+
 it('fails the call if it forgets next, after which next does nothing', async () => {
   let lateNext = async () => {};
   const { hub, call } = await connect((_, next) => {

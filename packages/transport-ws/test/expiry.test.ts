@@ -1,7 +1,8 @@
 /** Credentials that expire. The tests move the wall clock, which the server reads at each message of a client. */
 import { deferred } from '@synod/core/toolkit';
-import { expect, it } from 'vitest';
-import type { ClientCall } from '../src/index.js';
+import { describe, expect, it } from 'vitest';
+import { closeCode } from '../src/clients/link/link-handshake.js';
+import { type ClientCall, withSchema } from '../src/index.js';
 import {
   advanceWallClock,
   callItem,
@@ -48,6 +49,82 @@ it('a client renews its credentials in time, and none of its calls fails', async
     { type: 'up' },
   ]);
   expect([tokens, hub.presence]).toEqual([2, ['+ada']]);
+});
+
+describe('the calls after a renewal', () => {
+  /** Renews the credentials while the schema of the call `first` still works, and then makes the call `second`. */
+  async function renewDuringSchema() {
+    const hub = await startExpiring();
+    const tab = await startClient(hub.url);
+    const [arrived, validated] = [deferred(), deferred()];
+    const validate = async (value: unknown) => {
+      arrived.resolve();
+      await validated.promise;
+      return { value };
+    };
+    const started: string[] = [];
+    const call = serve(hub, {
+      first: withSchema({ '~standard': { validate } }, () => {
+        started.push('first');
+        return new Promise(() => {});
+      }),
+      second: () => void started.push('second'),
+    })(tab);
+    const first = new AbortController();
+    call('first', undefined, { signal: first.signal }).catch(() => {});
+    await arrived.promise;
+    /** Returns once the new connection is up, and any call that the client has sent on it has arrived. */
+    const renew = async () => {
+      const ups = () => tab.events.filter(({ type }) => type === 'up').length;
+      const upsBefore = ups();
+      const frozenMs = Date.now() + 90 * dayMs - 500;
+      setWallClock(() => frozenMs);
+      // The client's answer makes the server look at the clock.
+      await hub.call('ada', 'echo', 0);
+      await expect.poll(ups).toBe(upsBefore + 1);
+    };
+    await renew();
+    const second = call('second');
+    await hub.call('ada', 'echo', 0);
+    return { hub, call, first, second, started, validated, renew };
+  }
+
+  it.each([1, 2])(
+    'wait for the start of earlier calls, but not for their end (renewals: %i)',
+    async (times) => {
+      const { hub, second, started, validated, renew } = await renewDuringSchema();
+      if (times === 2) {
+        // Time stands still for the first connection, because it gets no message.
+        await renew();
+        await hub.call('ada', 'echo', 0);
+      }
+      expect(started).toEqual([]);
+      validated.resolve();
+      await second;
+      expect(started).toEqual(['first', 'second']);
+    },
+  );
+
+  it('do not wait for a call that was given up', async () => {
+    const { first, second, started } = await renewDuringSchema();
+    first.abort();
+    await second;
+    expect(started).toEqual(['second']);
+  });
+
+  it('do not wait for a connection that has ended', async () => {
+    const { hub, call, second, started } = await renewDuringSchema();
+    hub.server.disconnect('ada');
+    await expect(second).rejects.toMatchObject({ code: 'PEER_LOST', effect: 'none' });
+    await call('second');
+    expect(started).toEqual(['second']);
+  });
+});
+
+it('a client that announces its last call twice is cut', async () => {
+  const { socket, closed } = await openRaw((await startExpiring()).url, 'ada');
+  socket.send(messageOf({ type: 'last' }, { type: 'last' }));
+  expect(await closed).toBe(closeCode.damaged);
 });
 
 it('a quiet connection ends by itself, with its streams', async () => {

@@ -211,7 +211,7 @@ async function startSocketNetwork(): Promise<Network & AsyncDisposable> {
       await servers[at]?.close({ drainMs: 0 });
       const server = createWebSocketServer({
         listen: 0,
-        authenticate: () => ({ id: crypto.randomUUID(), expiresAt: new Date(Date.now() + validMs) }),
+        authenticate: ({ guestId }) => ({ id: guestId, expiresAt: new Date(Date.now() + validMs) }),
         onEvent() {},
       });
       started.defer(() => server.close({ drainMs: 0 }));

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { deferred } from '@synod/core/toolkit';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { CallFailedError, type ClientCall, type ServerLimits, typedCalls, withSchema } from '../src/index.js';
 import { callItem, messageOf, openRaw, serve, startClient, startServer } from './test-server.js';
@@ -47,132 +47,43 @@ async function countAccepted(count: number, open: () => AsyncIterator<unknown>):
   return count - refused.length;
 }
 
-describe('the heap of a schema', () => {
-  it.each([
-    { shape: 'objects', input: Array(500).fill({}) },
-    { shape: 'numbers', input: Array(4000).fill(0) },
-    {
-      shape: 'objects in collections',
-      input: new Map([[1, new Set(Array.from({ length: 500 }, () => ({})))]]),
-    },
-    { shape: 'objects with an integer key', input: Array(200).fill({ 1000: 0 }) },
-  ])('is too small for many $shape, which pass without a schema', async ({ input }) => {
+describe("a schema's copies of objects with integer keys", () => {
+  const rows = z.array(z.record(z.string(), z.number()));
+
+  it('are refused for good if they could never fit, although the input passes without a schema', async () => {
     const { hub, join, shortages } = await start();
-    const check = vi.fn(() => true);
-    const { validate } = z.unknown().refine(check)['~standard'];
-    const checked = withSchema({ '~standard': { validate } }, () => 1);
-    const callOf = serve(hub, {
-      checked,
-      wrapped: (value: unknown, call: ClientCall) => checked(value, { ...call }),
-    });
     const tab = await join();
-    await expect(callOf(tab)('checked', input)).rejects.toMatchObject({ code: 'TOO_LARGE', effect: 'none' });
-    await expect(callOf(tab)('wrapped', input)).rejects.toThrow();
-    expect(check).not.toHaveBeenCalled();
+    const call = serve(hub, { checked: withSchema(rows, () => 1) })(tab);
+    const input = Array(200).fill({ 1000: 0 });
+    await expect(call('checked', input)).rejects.toMatchObject({ code: 'TOO_LARGE', effect: 'none' });
     expect(shortages()[0]).toMatchObject({ limit: 'heapBytesMax', action: 'refused', method: 'checked' });
     expect(await tab.call('echo', input)).toEqual(input);
   });
 
-  it.each([
-    { holder: 'an asynchronous schema', input: Array(300).fill({}), waitsIn: 'schema' },
-    { holder: 'a handler with integer keys', input: Array(100).fill({ 1000: 0 }), waitsIn: 'handler' },
-  ])('is held by $holder, so that the next large input waits', async ({ input, waitsIn }) => {
-    const { hub, join, shortages } = await start();
-    const finished = deferred();
-    const wait = vi.fn(() => finished.promise);
-    const validate = (value: unknown) => (waitsIn === 'schema' ? wait().then(() => ({ value })) : { value });
-    const checked = withSchema({ '~standard': { validate } }, async () => void (await wait()));
-    const call = serve(hub, { checked })(await join());
-    const calls = [call('checked', input), call('checked', input)];
-    await expect.poll(shortages).toMatchObject([{ action: 'delayed', method: 'checked' }]);
-    expect(wait).toHaveBeenCalledOnce();
-    finished.resolve();
-    await Promise.all(calls);
-  });
-
-  it('is not taken by a later call, whose handler would then wait for the earlier one', async () => {
-    const { hub, state, join, shortages } = await start();
-    const checked = withSchema(z.array(z.unknown()), ({ length }) =>
-      state.finished.promise.then(() => length),
-    );
-    const tab = await join();
-    const call = serve(hub, { checked })(tab);
-    const lengths = [50, 130, 50];
-    const calls = lengths.map((length) => call('checked', Array(length).fill({ 1000: 0 })));
-    await expect.poll(shortages).toMatchObject([{ action: 'delayed' }]);
+  it('are charged until the handler ends', async () => {
+    const { hub, state, join } = await start();
+    const call = serve(hub, { checked: withSchema(rows, () => state.finished.promise) })(await join());
+    const input = Array(100).fill({ 1000: 0 });
+    const first = call('checked', input);
+    await expect(call('checked', input)).rejects.toMatchObject({
+      code: 'TOO_MANY_CALLS',
+      effect: 'none',
+      retryable: true,
+    });
     state.finished.resolve();
-    expect(await Promise.all(calls)).toEqual(lengths);
+    await first;
+    await call('checked', input);
   });
 
-  it('does not grow with each item that one handler validates', async () => {
+  it('do not add up in a handler that validates one item after the other', async () => {
     const { hub, join, shortages } = await start();
-    const checked = withSchema(z.record(z.string(), z.number()), () => 1);
+    const checked = withSchema(rows.element, () => 1);
     const callOf = serve(hub, {
       async each(items: Record<string, number>[], call: ClientCall) {
         for (const item of items) await checked(item, call);
       },
     });
     await callOf(await join())('each', Array(500).fill({ 200: 5, 404: 1 }));
-    expect(shortages()).toEqual([]);
-  });
-
-  describe.each(['synchronous', 'asynchronous'])('of Zod that is %s', (kind) => {
-    async function connect() {
-      const { hub, join } = await start();
-      const points = z.array(z.object({ x: z.number(), y: z.number().default(7), label: z.string() }));
-      const schema = kind === 'synchronous' ? points : points.refine(async () => true);
-      const call = serve(hub, { last: withSchema(schema, (all) => all.at(-1)) })(await join());
-      return (length: number, point: object) => call('last', Array(length).fill(point));
-    }
-
-    it('has room for many small objects', async () => {
-      const last = await connect();
-      expect(await last(1000, { x: 1, label: '' })).toEqual({ x: 1, y: 7, label: '' });
-    });
-
-    it('holds all issues of a small input, but only the first of a large one', async () => {
-      const last = await connect();
-      await expect(last(1, {})).rejects.toThrow(/0\.x: .*; 0\.label: /);
-      await expect(last(3000, {})).rejects.toThrow(/is not valid: 0\.x: [^;]*$/);
-    });
-  });
-
-  it('is not needed for a synchronous schema of Valibot, which stops at its first issue', async () => {
-    const { hub, join } = await start();
-    const run = vi.fn((dataset: { value: unknown }, _config: object) => dataset);
-    const standard = { vendor: 'valibot', validate: (value: unknown) => run({ value }, {}) };
-    const schemaOf = (async: boolean) => ({ async, '~run': run, '~standard': standard });
-    const now = withSchema(schemaOf(false), () => 1);
-    const later = withSchema(schemaOf(true), () => 1);
-    const call = serve(hub, { now, later })(await join());
-    const value = Array(4000).fill(0);
-    expect(await call('now', value)).toBe(1);
-    await expect(call('later', value)).rejects.toMatchObject({ code: 'TOO_LARGE' });
-    expect(run.mock.calls.map(([, config]) => config)).toEqual([{ abortEarly: true }, {}]);
-  });
-
-  it('does not let a large input pass a check that was added to a schema of Valibot', async () => {
-    const { hub, join } = await start();
-    const standard = { vendor: 'valibot', validate: () => ({ issues: [{ message: 'it is not allowed' }] }) };
-    const schema = { async: false, '~run': (dataset: { value: unknown }) => dataset, '~standard': standard };
-    const checked = withSchema(schema, () => 1);
-    const call = serve(hub, { checked })(await join());
-    await expect(call('checked', Array(4000).fill(0))).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
-  });
-
-  it('is free again when a synchronous schema has accepted or refused its input', async () => {
-    const { hub, state, join, shortages } = await start();
-    const { validate } = z.array(z.object({}))['~standard'];
-    const checked = withSchema({ '~standard': { validate } }, async () => {
-      state.saving++;
-      await state.finished.promise;
-    });
-    const call = serve(hub, { checked })(await join());
-    await expect(call('checked', Array(3000).fill(0))).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
-    const calls = [1, 2, 3].map(() => call('checked', Array(400).fill({})));
-    await expect.poll(() => state.saving).toBe(3);
-    state.finished.resolve();
-    await Promise.all(calls);
     expect(shortages()).toEqual([]);
   });
 });

@@ -4,9 +4,9 @@
 function starting(): void {}
 
 /** The calls that have arrived, but whose handlers cannot start yet. */
-export class StartOrder<Call> {
+export class StartOrder<Call extends object> {
   /** The function that starts each call, in the order of arrival; `undefined` until the call is ready. */
-  readonly #waiting = new Map<Call, (() => void) | undefined>();
+  readonly #waiting = new Map<object, (() => void) | undefined>();
 
   /** Returns whether no earlier call is still waiting. */
   isNext(call: Call): boolean {
@@ -31,6 +31,14 @@ export class StartOrder<Call> {
     if (!this.#waiting.delete(call)) return;
     start?.();
     this.#advance();
+  }
+
+  /** Resolves when all calls that wait now have started or left. */
+  untilStarted(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waiting.set({}, resolve);
+      this.#advance();
+    });
   }
 
   #advance(): void {

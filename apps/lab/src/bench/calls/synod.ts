@@ -23,7 +23,7 @@ export function clientAndServer(): Candidate {
       let version = 0;
       const server = createWebSocketServer({
         listen: port,
-        authenticate: () => ({ id: crypto.randomUUID() }),
+        authenticate: ({ guestId }) => ({ id: guestId }),
         // All clients come from one address.
         limits: { handshakeBurst: 1000, handshakeBurstPerAddress: 1000 },
       });
