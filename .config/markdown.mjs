@@ -2,6 +2,7 @@
 // tidy.mjs reports what is wrong, and format.mjs renews the copies. CONTRIBUTING.md describes the markers.
 import * as fs from 'node:fs';
 import * as path from 'node:path';
+import { withFinishedFiles } from './finished-files.mjs';
 import { root } from './pm.mjs';
 
 const codeBlocks = /^ *(`{3,}).*\n[\s\S]*?^ *\1$/gm;
@@ -33,6 +34,7 @@ export function markdownProblems(file, text) {
     ...siteSyntax,
     ...deadLinks,
     ...outdatedCopies(file, text),
+    ...outdatedFinishedFiles(text),
     ...missingInstalls(text),
     ...longCells(withoutCode),
     ...writtenTimings(withoutCode),
@@ -46,7 +48,7 @@ export function withCopies(file, text) {
     /\.md(#|$)/.test(source) ? copy : `${start}${readSource(file, source)}\n${fence}`;
   const copyMarkdown = (_, start, source) =>
     `${start}\n${withMovedLinks(file, source, readSource(file, source))}\n\n<!-- end copy -->`;
-  return text.replace(copiesOfCode, copyCode).replace(copiesOfMarkdown, copyMarkdown);
+  return withFinishedFiles(text.replace(copiesOfCode, copyCode).replace(copiesOfMarkdown, copyMarkdown));
 }
 
 /** Returns the anchor that GitHub gives a heading with this text. The site uses the same. */
@@ -93,6 +95,16 @@ function outdatedCopies(file, text) {
       return [{ index, message: error.message }];
     }
   });
+}
+
+function outdatedFinishedFiles(text) {
+  const index = text.search(/^<!-- finished files -->$/m);
+  try {
+    if (withFinishedFiles(text) === text) return [];
+    return [{ index, message: 'the finished files differ from the steps: run npm run format' }];
+  } catch (error) {
+    return [{ index, message: error.message }];
+  }
 }
 
 function missingInstalls(text) {

@@ -3,7 +3,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { repository } from './brand.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const libraries = readdirSync(path.join(root, 'packages')).filter((name) =>
@@ -30,12 +29,11 @@ function pageOf(name, directory) {
   return readme.replace(/\[([^\]]+)\]\((?!https?:|#)([^)]+)\)/g, (_, text, link) => {
     const [file, anchor] = link.split('#');
     const target = siteUrl(name, path.posix.join(directory, file));
-    if (target === undefined) return text;
     return `[${text}](${target}${anchor === undefined ? '' : `#${anchor}`})`;
   });
 }
 
-/** Returns the page for a file or directory, on the site or else in the repository, or undefined if there is none. */
+/** Returns the site's page for a file or directory, or else its relative path, which links.js translates. */
 function siteUrl(name, target) {
   const file = target.replace(/\/(README\.md)?$/, '');
   // On the site, the guides are in the sidebar, so the link to the documentation leads to the API reference.
@@ -44,7 +42,7 @@ function siteUrl(name, target) {
   if (guide !== null) return `/${guide[1]}`;
   const page = [...packageDirectories].find(([, directory]) => directory === file);
   if (page !== undefined) return `/packages/${page[0]}`;
-  return repository && `${repository}/blob/HEAD/${file}`;
+  return `../../${file}`;
 }
 
 /** Returns the page of the API reference that lists the exports of a package. */

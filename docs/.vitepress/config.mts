@@ -3,6 +3,7 @@ import { defineConfig } from 'vitepress';
 import { anchorOf } from '../../.config/markdown.mjs';
 import { codeThemes, colours, footer, headerLinks, logo } from '../brand.js';
 import { writePackagePages } from '../package-pages.js';
+import { showChangesAsCode } from './changed-files.js';
 import { withInheritedColours } from './code-colours.js';
 import { withoutUnusedFonts } from './fonts.js';
 import { showWorkingInstall } from './install-commands.js';
@@ -38,6 +39,7 @@ export default defineConfig({
     anchor: { slugify: anchorOf },
     config(markdown) {
       markdown.use(showWorkingInstall);
+      markdown.use(showChangesAsCode);
       markdown.use(translateLinks);
       markdown.use(wrapPremiseLinks);
       // The search renders every page a second time, and most of that time goes into highlighting.
@@ -56,6 +58,8 @@ export default defineConfig({
     css: { postcss: { plugins: [withoutUnusedFonts] } },
     // The playground is compiled from the sources of the packages.
     resolve: { conditions: ['@synod/source'] },
+    // VitePress's version of esbuild does not know the packages' target, and would warn about each file.
+    esbuild: { tsconfigRaw: { compilerOptions: { target: 'ES2022' } } },
     // The search index is a single file, which a browser loads with the first search.
     build: { chunkSizeWarningLimit: 4000, target: 'es2022' },
   },

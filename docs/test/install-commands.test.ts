@@ -15,14 +15,26 @@ async function copiedFrom(name: string): Promise<string> {
   return (html.match(/class="copy">.*?<\/pre>/gs) ?? []).join('\n');
 }
 
-it.runIf(/nothing is published/i.test(read('getting-started'))).each([
+const isUnpublished = /nothing is published/i.test(read('getting-started'));
+
+it.runIf(isUnpublished).each([
   ['deployment', 'npm run install-into -- ../my-app cluster\n'],
   ['running-a-cluster', 'alias synod='],
-  ['etcd-api', '../my-app etcd-server --save-dev\nnpm install --prefix ../my-app etcd3 vitest --save-dev\n'],
+  ['etcd-api', '../my-app etcd-server --save-dev\ncd ../my-app\nnpm install --save-dev etcd3 vitest\n'],
   ['../contributing/changing-formats', 'SYNOD_RECORD_RELEASE'],
-  ['tutorial', '../my-app synod\nnpm run install-into -- ../my-app simulator --save-dev\n'],
+  ['tutorial', '../lock-service synod\nnpm run install-into -- ../lock-service simulator --save-dev\n'],
+  ['tutorial-raft', '../shortener paxos\n'],
+  ['transport-clients', 'cd ../live-views\nnpm install zod\nnpm install --save-dev esbuild\n'],
+  ['transport-mesh', '../my-app transport-ws\n'],
 ])('the guide %s offers to copy only commands that work', async (name, working) => {
   const copied = await copiedFrom(name);
   expect(copied).not.toMatch(/npm install .*@synod\//);
   expect(copied).toContain(working);
+});
+
+it.runIf(isUnpublished)('every guide that installs a package says how to do so from a clone', () => {
+  const installs = /npm install (?:[^`#\n]* )?(?:@synod\/|synod\b)/;
+  const explains = /nothing is published|#install-a-package/i;
+  const names = fs.globSync('*.md', { cwd: guides }).map((file) => file.slice(0, -'.md'.length));
+  expect(names.filter((name) => installs.test(read(name)) && !explains.test(read(name)))).toEqual([]);
 });

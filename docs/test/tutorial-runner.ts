@@ -10,6 +10,7 @@
  * - `<!-- varies PATTERN -->` before a `text` block exempts the matches of that regular expression from the comparison.
  * - "Stop `COMMAND` with Ctrl-C" takes one or more commands, and "Stop all programs with Ctrl-C" ends every terminal.
  * - "Delete the folder `NAME`".
+ * - A block under `<summary><code>NAME</code></summary>` must equal that file.
  *
  * Each number from 7000 to 9999 is a port, and is replaced by a free one. Files must be formatted like the source.
  */
@@ -21,10 +22,12 @@ import { reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/int
 import { expect } from 'vitest';
 
 /** A code block, with the text between the previous block and it. */
-interface Step {
+export interface Step {
   readonly text: string;
   readonly language: string;
   readonly code: string;
+  /** For a `diff` block on the site: the lines that `code` replaces. */
+  readonly replaced?: string;
 }
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -41,18 +44,35 @@ const ownTerminal = /\s+# in its own terminal$/;
  * @param change - Changes the page's text first.
  */
 export async function followTutorial(page: string, change = (text: string) => text): Promise<Reader> {
+  return followSteps(await stepsOf(page, change));
+}
+
+/** Returns the steps of a Markdown file. The last ones have the text after the last block, and no code. */
+export async function stepsOf(page: string, change = (text: string) => text): Promise<Step[]> {
   const markdown = change(await fs.readFile(path.join(root, page), 'utf8'));
+  return [...markdown.matchAll(steps)].map(({ groups: { text = '', language = '', code = '' } = {} }) => ({
+    text,
+    language,
+    code,
+  }));
+}
+
+/** Executes steps, beginning in an empty folder that stands for the clone. Call `cleanUp` after the test. */
+export async function followSteps(all: readonly Step[]): Promise<Reader> {
   const ports = new Map<string, string>();
-  for (const port of new Set(markdown.match(portNumbers))) ports.set(port, String(await reservePorts()));
-  const reader = new Reader(await temporaryDirectory('tutorial'), ports);
-  for (const { groups: { text = '', language = '', code = '' } = {} } of markdown.matchAll(steps))
-    await reader.follow({ text, language, code });
+  const shown = all.flatMap(({ text, code }) => `${text} ${code}`.match(portNumbers) ?? []);
+  for (const port of new Set(shown)) ports.set(port, String(await reservePorts()));
+  const folder = path.join(await temporaryDirectory('tutorial'), 'clone');
+  await fs.mkdir(folder);
+  const reader = new Reader(folder, ports);
+  for (const step of all) await reader.follow(step);
   return reader;
 }
 
 /** The folder and the terminals of someone who follows a tutorial. */
 export class Reader {
-  readonly folder: string;
+  /** The current directory. */
+  folder: string;
   readonly #ports: ReadonlyMap<string, string>;
   /** The saved files, with the page's ports. */
   readonly #files = new Map<string, string>();
@@ -86,21 +106,25 @@ export class Reader {
   }
 
   /** Executes the instructions in the text of a step, and then its block. */
-  async follow({ text, language, code }: Step): Promise<void> {
+  async follow({ text, language, code, replaced }: Step): Promise<void> {
     for (const [, programs, folder] of text.matchAll(instructions)) {
       if (programs !== undefined) await this.#stop(programs);
       if (folder !== undefined) await fs.rm(path.join(this.folder, folder), { recursive: true });
     }
     const saved = /[Ss]ave\sthis\sas\s`(.+?)`/.exec(text)?.[1];
+    const changed = [...text.matchAll(/\bIn `(.+?)`/g)].at(-1)?.[1] ?? '';
+    const finished = /<summary><code>(.+?)<\/code><\/summary>\s*$/.exec(text)?.[1];
     if (saved !== undefined) await this.#save(saved, code);
+    else if (finished !== undefined) expect(code, `the finished ${finished}`).toBe(this.#files.get(finished));
+    else if (replaced !== undefined) await this.#edit(changed, replaced, code);
     else if (language === 'diff')
-      await this.#edit([...text.matchAll(/\bIn `(.+?)`/g)].at(-1)?.[1] ?? '', code);
+      await this.#edit(changed, code.replace(/^\+.*\n|^[- ]/gm, ''), code.replace(/^-.*\n|^[+ ]/gm, ''));
     else if (language === 'sh') for (const line of code.trim().split('\n')) await this.#run(line);
     else if (language === 'text') await this.#expect(code, /<!-- varies (.+) -->/.exec(text)?.[1]);
   }
 
   async #save(name: string, code: string): Promise<void> {
-    if (/\.m?[jt]s$/.test(name)) {
+    if (/\.m?[jt]sx?$/.test(name)) {
       const format = [
         process.execPath,
         installed('@biomejs/biome/bin/biome'),
@@ -114,9 +138,7 @@ export class Reader {
     await fs.writeFile(path.join(this.folder, name), this.withFreePorts(code));
   }
 
-  async #edit(name: string, diff: string): Promise<void> {
-    const before = diff.replace(/^\+.*\n|^[- ]/gm, '');
-    const after = diff.replace(/^-.*\n|^[+ ]/gm, '');
+  async #edit(name: string, before: string, after: string): Promise<void> {
     const parts = this.#files.get(name)?.split(before) ?? [];
     expect(parts.length - 1, `occurrences in ${name} of:\n${before}`).toBe(1);
     await this.#save(name, parts.join(after));
@@ -134,16 +156,22 @@ export class Reader {
     }
   }
 
-  /** The folder exists already, and packages are links to those of the repository. */
+  /** Packages are links to those of the repository. install-into.test.ts tests the real installation. */
   async #setUp(command: string): Promise<void> {
-    if (command === 'npm pkg set type=module')
-      await fs.writeFile(path.join(this.folder, 'package.json'), '{ "type": "module" }');
-    if (!command.startsWith('npm install ')) return;
-    for (const name of command.split(' ').slice(2)) {
-      if (name.startsWith('--')) continue;
-      const link = path.join(this.folder, 'node_modules', name);
-      await fs.mkdir(path.dirname(link), { recursive: true });
-      await fs.symlink(await fs.realpath(installed(name)), link, 'junction');
+    const words = command.split(' ').filter((word) => !word.startsWith('--'));
+    const lastFolder = path.resolve(this.folder, words.at(-1) ?? '');
+    if (command.startsWith('mkdir ')) await fs.mkdir(lastFolder);
+    else if (command.startsWith('cd ')) this.folder = await fs.realpath(lastFolder);
+    else if (command === 'npm pkg set type=module') await createProject(this.folder);
+    else if (command.startsWith('npm install ')) await link(words.slice(2), this.folder);
+    else if (command.startsWith('npm run install-into ')) {
+      const [folder = '', ...names] = words.slice(3);
+      const project = path.resolve(this.folder, folder);
+      await createProject(project);
+      await link(
+        names.map((name) => (name === 'synod' ? name : `@synod/${name}`)),
+        project,
+      );
     }
   }
 
@@ -175,6 +203,19 @@ export class Reader {
       if (!program.isRunning) await program.result();
       await program.stop('SIGINT');
     }
+  }
+}
+
+async function createProject(folder: string): Promise<void> {
+  await fs.mkdir(folder, { recursive: true });
+  await fs.writeFile(path.join(folder, 'package.json'), '{ "type": "module" }');
+}
+
+async function link(packages: readonly string[], project: string): Promise<void> {
+  for (const name of packages) {
+    const place = path.join(project, 'node_modules', name);
+    await fs.mkdir(path.dirname(place), { recursive: true });
+    await fs.symlink(await fs.realpath(installed(name)), place, 'junction');
   }
 }
 

@@ -183,6 +183,26 @@ it("shows hits of the reference in the guides' detailed list without errors", as
   await page.locator('.excerpt').first().waitFor();
 });
 
+it('says so if the index of the search cannot be loaded', async () => {
+  await page.route(/@localSearchIndex/, (route) => route.abort());
+  await openGuide();
+  await page.getByRole('button', { name: 'Search' }).click();
+  await page.getByRole('alert').getByText('could not be loaded').waitFor();
+  expect(problems.splice(0).filter((problem) => !problem.includes('@localSearchIndex'))).toEqual([]);
+});
+
+it.for(['packages/transport-ws', 'guide/deployment'])('shows /%s in the sidebar', async (address) => {
+  await page.goto(`${origin}/${address}`);
+  const entry = page.locator('.VPSidebar .is-active > .item');
+  const isInView = () => entry.evaluate((item) => item.getBoundingClientRect().bottom <= innerHeight);
+  await expect.poll(isInView, patiently).toBe(true);
+});
+
+it("names the source files on a package's page, by a link or by their path", async () => {
+  await page.goto(guide);
+  expect(await page.locator('main').innerHTML()).toMatch(/packages\/raft\/src\/[\w-]+\.ts/);
+});
+
 it('finds a union by the name of a variant', async () => {
   await searchInReference('changeMembership');
   await page.getByRole('option', { name: /core › EngineInput$/ }).waitFor();
@@ -210,7 +230,7 @@ it('offers to copy only the install command that works', async () => {
   await openGuide();
   const copied = await page.locator('button.copy ~ pre').first().textContent();
   expect(copied).toMatch(
-    /nothing is published/i.test(notes) ? /^npm run install-into .* raft$/ : /^npm install/,
+    /nothing is published/i.test(notes) ? /^npm run install-into .* raft\ncd / : /^npm install/,
   );
 });
 
