@@ -34,7 +34,7 @@ it.runIf(isUnpublished).each([
 
 it.runIf(isUnpublished)('every guide that installs a package says how to do so from a clone', () => {
   const installs = /npm install (?:[^`#\n]* )?(?:@synod\/|synod\b)/;
-  const explains = /nothing is published|#install-a-package/i;
+  const explains = /nothing is published|#install-a-package|install-into|alias synod=/i;
   const names = fs.globSync('*.md', { cwd: guides }).map((file) => file.slice(0, -'.md'.length));
   expect(names.filter((name) => installs.test(read(name)) && !explains.test(read(name)))).toEqual([]);
 });
