@@ -87,10 +87,10 @@ describe('a query before the activation', () => {
     expect(() => new MachineState(first, newer).read(queries.name)).toThrow(OldFormError);
   });
 
-  it('waits instead of failing on the old form, and gets that form if it checks the version', () => {
+  it('waits instead of failing on the old form, also if it checks the version', () => {
     const state = new MachineState(after(first, { initial: { ...initial, total: 0 } }), committed);
     expect(() => state.read(({ total }: State) => total ?? expect.unreachable())).toThrow(OldFormError);
-    expect(state.read(({ total }: State) => [total, state.version])).toEqual([undefined, 1]);
+    expect(() => state.read(({ total }: State) => [total, state.version])).toThrow(OldFormError);
   });
 });
 

@@ -33,7 +33,7 @@ export class ValueReader implements Reader {
   constructor(query: Query, queries: Queries, clock: Clock) {
     this.select = query.select;
     this.#query = query;
-    this.#probe = new Query(query.select);
+    this.#probe = new Query(query.select, query.previous);
     this.#queries = queries;
     this.#clock = clock;
   }

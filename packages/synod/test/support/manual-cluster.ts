@@ -20,9 +20,9 @@ export function manualCluster(engine: EngineKind, founders: readonly string[], e
     network,
     /** State of all disks. */
     space,
-    async start<State, Commands>(
+    async start<State, Commands, Old>(
       id: string,
-      machine: Machine<State, Commands>,
+      machine: Machine<State, Commands, Old>,
       monitoring?: MonitoringOptions,
     ) {
       const storage =
