@@ -9,15 +9,19 @@ import { engineNames } from './engines.js';
 const three = ['a', 'b', 'c'];
 
 /** Stops a node, and stores what `recoverQuorum` stores. `backup.slow.test.ts` tests that function. */
-async function recover(nodes: AddressedNodes, id: NodeId, damagedMark?: string): Promise<void> {
+async function recover(
+  nodes: AddressedNodes,
+  id: NodeId,
+  { damagedMark = '', newEpoch = '1-0123456789abcdef' } = {},
+): Promise<void> {
   const { epoch, members } = nodes.node(id);
   const former = members.known().members;
   const storage = await nodes.copyOfIdentity(id);
   nodes.wipe(id);
   await storage.incarnations.mark('former-epochs', JSON.stringify([epoch]));
   await storage.incarnations.mark('former-members', JSON.stringify(former));
-  if (damagedMark !== undefined) await storage.incarnations.mark(damagedMark, 'the mark is damaged');
-  await storage.incarnations.admit({ id, founders: three, epoch: '1-0123456789abcdef' });
+  if (damagedMark !== '') await storage.incarnations.mark(damagedMark, 'the mark is damaged');
+  await storage.incarnations.admit({ id, founders: three, epoch: newEpoch });
   const position = { index: 100, term: 1 };
   const writer = await storage.beginSnapshot({ ...position, membership: createMembership([id]) });
   for (const piece of new Counter().snapshot()) await writer.write(piece);
@@ -68,12 +72,35 @@ describe.each(engineNames)('with %s', (engine) => {
     ['former-members', 'STORAGE_CORRUPT'],
   ])('a damaged mark %s does not let a recovered node serve beside its majority', async (mark, code) => {
     const nodes = await found();
-    await recover(nodes, 'a', mark);
+    await recover(nodes, 'a', { damagedMark: mark });
     nodes.reaches = (_, to) => to !== 'a';
     nodes.launch('a', 'none', []);
     await expectServing(nodes, ['b', 'c']);
     expect(nodes.failures.get('a')).toBe(code);
   });
+
+  it.each([
+    ['as many', '1-aaaaaaaaaaaaaaaa', 'probes'],
+    ['more', '2-aaaaaaaaaaaaaaaa', 'probes'],
+    ['as many', '1-aaaaaaaaaaaaaaaa', 'answers'],
+  ])(
+    'a recovered copy does not start beside a cluster with %s recoveries (%s) that %s it',
+    async (_, newEpoch, contact) => {
+      const nodes = await found();
+      await recover(nodes, 'a', { newEpoch });
+      for (const id of ['b', 'c']) nodes.crash(id);
+      nodes.launch('a', 'join', ['d']);
+      await nodes.write('a');
+      for (const id of ['d', 'e']) await nodes.join(id, 'a', 'voter');
+      await nodes.write('d');
+      await recover(nodes, 'a');
+      if (contact === 'probes') await nodes.storages.get('a')?.incarnations.mark('former-members', '[]');
+      else nodes.reaches = (_, to) => to !== 'a';
+      nodes.launch('a', 'none', []);
+      await expectServing(nodes, ['d', 'e']);
+      expect(nodes.failures.get('a')).toBe('RECOVERY_REFUSED');
+    },
+  );
 
   /** Recovers `a` while `b` and `c` run, but cannot elect a leader. */
   async function recoverWithoutLeader(): Promise<AddressedNodes> {
