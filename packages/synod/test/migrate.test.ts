@@ -107,6 +107,30 @@ describe('migrate', () => {
     expect(new Versions(next).migrate(previous.initial, 1, 2)).toStrictEqual(expected);
   });
 
+  describe('of a state that lacks a key of the previous initial', () => {
+    const migrate = (change: Change, state: State = withoutPrice) =>
+      new Versions(after(first, change)).migrate(state, 1, 2);
+
+    it('fails unless the key is listed', () => {
+      expect(() => migrate({})).toThrow(/lacks the key "price" .* add migrate.price/);
+    });
+
+    it('keeps it deleted, or keeps its value, if its function returns the old value', () => {
+      const change: Change = { migrate: { price: (old) => old.price as number } };
+      expect(migrate(change)).toStrictEqual(withoutPrice);
+      expect(migrate(change, { ...initial, price: 5 }).price).toBe(5);
+    });
+
+    it('gives it the value that its function returns', () => {
+      expect(migrate({ migrate: { price: (old) => old.price ?? 7 } }).price).toBe(7);
+    });
+
+    it('leaves it out if the new initial has no value for it', () => {
+      expect(migrate({ initial: withoutPrice })).toStrictEqual(withoutPrice);
+      expect(migrate({ initial: { ...initial, price: undefined as never } })).toStrictEqual(withoutPrice);
+    });
+  });
+
   it('gives each function the old state, whatever another has done to its copy', () => {
     const price = ({ users }: State) => Number(users?.get(700)?.role.length);
     const state: State = migrated(after(first, { migrate: { users: promote, price } }));

@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { hasExtraMembers } from './extra-members.js';
+import { hasExtraMembers, isOfSubclass } from './extra-members.js';
 
 const zoned = 'class extends Date { #zone = 9; get zone() { return this.#zone } }';
 
@@ -25,3 +25,13 @@ it.each([
   const values: object[] = [new Function(`return ${code}`)(), runInNewContext(code)];
   expect(values.map(hasExtraMembers)).toEqual([expected, expected]);
 });
+
+it.each(['Map', 'Set', 'ArrayBuffer', 'DataView', 'Uint8Array', 'Float64Array'])(
+  'tells a %s from a subclass of the same name, in this realm and in another',
+  (name) => {
+    const input = name === 'DataView' ? 'new ArrayBuffer(1)' : '';
+    const code = `[new ${name}(${input}), new (class ${name} extends globalThis.${name} {})(${input})]`;
+    const values: object[] = [...new Function(`return ${code}`)(), ...runInNewContext(code)];
+    expect(values.map(isOfSubclass)).toEqual([false, true, false, true]);
+  },
+);

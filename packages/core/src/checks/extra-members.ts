@@ -19,6 +19,18 @@ export function hasExtraMembers(value: object): boolean {
   return count !== 0;
 }
 
+/**
+ * Returns whether an object is an instance of a subclass. It looks at the parents of the class, because a subclass can
+ * have the name of a built-in one.
+ *
+ * @param value - A map, a set, an `ArrayBuffer` or a view of one, of any realm.
+ */
+export function isOfSubclass(value: object): boolean {
+  // The classes of typed arrays have a common parent.
+  const isTypedArray = ArrayBuffer.isView(value) && 'BYTES_PER_ELEMENT' in value;
+  return depthOf(value) > (isTypedArray ? 3 : 2);
+}
+
 /** Returns 0 for `Object.prototype`, 1 for the prototype of a built-in class, and more for that of a subclass. */
 function depthOf(prototype: object): number {
   const parent: object | null = Object.getPrototypeOf(prototype);

@@ -2,8 +2,8 @@
  * Drafts of maps and sets. Libraries such as lodash recognize a collection by `util.types.isMap` or `isSet`, which no
  * `Proxy` passes. So the handler sees an instance of a subclass, whose methods all use the draft.
  */
-import type { Key } from './container.js';
-import { draftKey, draftMethod, proxyTarget, shallowCopy } from './draft.js';
+import { draftKey, type Key } from './container.js';
+import { draftMethod, proxyTarget, shallowCopy } from './draft.js';
 import { KeyedDraft } from './keyed-draft.js';
 import { checkKey } from './plain-data.js';
 
