@@ -18,7 +18,7 @@ export function createCountedClient(
 ): Client {
   const connection = new Connection([{ ...channel, monitor }], options);
   const client = clientOf(connection);
-  const counter = new Counter(connection, monitor.work);
+  const counter = new Counter(connection, monitor);
   const keys = (prefix: string, format?: 'json') =>
     counter.call('client.keys', prefix, () => countedKeys(client.keys(prefix, format), prefix, counter));
   const control =
@@ -74,12 +74,14 @@ function countedKeys<Value>(keys: Keys<Value>, prefix: string, counter: Counter)
 /** Counts the kinds of calls. */
 class Counter {
   readonly #connection: Connection;
+  readonly #monitor: ClientMonitor;
   readonly #work: WorkMonitor;
   readonly #prefixes = new WeakMap<Write, string>();
 
-  constructor(connection: Connection, work: WorkMonitor) {
+  constructor(connection: Connection, monitor: ClientMonitor) {
     this.#connection = connection;
-    this.#work = work;
+    this.#monitor = monitor;
+    this.#work = monitor.work;
   }
 
   /** @param isAnswer - Recognizes the errors that are a negative answer, and count as a success. */
@@ -105,12 +107,22 @@ class Counter {
     return first ? this.#prefixes.get(first) : undefined;
   }
 
-  /** Counts a call that is refused while too many are open. A flood of refused calls must not each keep a callback. */
+  /**
+   * Counts a call that has a time limit, and is refused while too many are open. A flood of refused calls must not each
+   * keep a callback.
+   */
   limited<Value>(operation: string, subject: string | undefined, call: () => Promise<Value>): Promise<Value> {
     const overload = this.#connection.overload();
-    if (overload === undefined) return this.call(operation, subject, call);
-    this.#work.failed(operation, subject, overload);
-    return Promise.reject(overload);
+    if (overload !== undefined) {
+      this.#work.failed(operation, subject, overload);
+      return Promise.reject(overload);
+    }
+    const startMs = performance.now();
+    return this.call(operation, subject, call, (error) => {
+      // The connection does not see the time that passes between requests, as in an `update` that keeps conflicting.
+      if (isTimeout(error)) this.#monitor.gaveUp(performance.now() - startMs, error);
+      return isFalseCondition(error);
+    });
   }
 
   /**
@@ -180,10 +192,18 @@ function isFalseCondition(error: unknown): boolean {
   return hasCode(error, 'CONDITION_FAILED');
 }
 
+/** Recognizes the end of a call's `timeoutMs`, and of a signal from `AbortSignal.timeout`. */
+function isTimeout(error: unknown): error is EtcdError {
+  if (!(error instanceof EtcdError)) return false;
+  return (
+    error.code === 'TIMED_OUT' || (error.code === 'ABORTED' && Object(error.cause).name === 'TimeoutError')
+  );
+}
+
 /** A caller that no longer wants a lock has not failed, unlike one whose time is up. */
 function isCancelled(error: unknown): boolean {
   if (!(error instanceof EtcdError) || error.code !== 'ABORTED') return isFalseCondition(error);
-  return error.effect === 'none' && Object(error.cause).name !== 'TimeoutError';
+  return error.effect === 'none' && !isTimeout(error);
 }
 
 /** In an election, any wait is normal. An error of the work under a lock has the effect `unknown`. */

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
 import { afterAll, it, vi } from 'vitest';
-import { embed } from '../src/index.js';
+import { embed, machine, open } from '../src/index.js';
 import { Site } from './real-nodes.js';
 
 afterAll(cleanUp);
@@ -57,4 +57,30 @@ it.concurrent('reports a node that ends at once after each start', async (test) 
   }
   const causes = async () => (await observer?.node.explain())?.findings.map(({ cause }) => cause).join();
   await test.expect.poll(causes, patience).toContain('n1 keeps ending and starting again');
+});
+
+it.concurrent('reports a single timer that keeps throwing, and warns of it once', async ({ expect }) => {
+  const sweeping = machine({
+    initial: {},
+    timers: {
+      sweep() {
+        throw new Error('a bad record');
+      },
+    },
+    commands: { start: (_state, _input: undefined, { after }) => after(0, 'sweep', undefined) },
+  });
+  using warnings = vi.spyOn(process, 'emitWarning');
+  await using node = await open({
+    id: 'n1',
+    directory: await temporaryDirectory('timer'),
+    machine: sweeping,
+  });
+  await node.commands.start(undefined);
+  await expect
+    .poll(
+      async () => (await node.explain()).findings.find(({ code }) => code === 'JOBS_FAIL')?.cause,
+      patience,
+    )
+    .toContain('the timer sweep failed: a bad record');
+  expect(warnings.mock.calls.filter(([text]) => String(text).includes('a bad record'))).toHaveLength(1);
 });

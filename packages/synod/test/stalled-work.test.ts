@@ -317,3 +317,18 @@ it('leaves a list the generator that it is without counting', async () => {
   await users.next();
   await expect(users.throw(new Error('the response is closed'))).rejects.toThrow('the response is closed');
 });
+
+it.each([
+  ['its timeoutMs', () => ({ timeoutMs: 50 })],
+  ['a signal', () => ({ signal: AbortSignal.timeout(50) })],
+])('counts one update that has run out of %s as one failed request', async (_, limit) => {
+  const store = await startStore();
+  const totals = store.client.keys('totals/');
+  await totals.put('all', 0);
+  const update = totals.update('all', never, limit());
+  skippedMs += 1_000;
+  await expect(update).rejects.toThrow();
+  const { verdict, history } = await store.explain();
+  expect(verdict).not.toBe('healthy');
+  expect(history.map(({ fact }) => fact)).toContainEqual(expect.stringMatching(/^TIMED_OUT, \S+ \S+ ago/));
+});

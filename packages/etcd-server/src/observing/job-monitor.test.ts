@@ -201,3 +201,22 @@ test('reports the schedules that fail or are overdue, and no others', async () =
   now.mockReturnValue(nowMs + 15_000);
   expect(named()).toEqual(['abandoned frequent missing often scheduleFailing', ...late]);
 });
+
+test('reports a schedule that has run ahead, until the time has caught up', async () => {
+  const { put, sample } = await start();
+  const nowMs = Date.UTC(2030, 0, 1);
+  const now = vi.spyOn(Date, 'now').mockReturnValue(nowMs);
+  onTestFinished(() => now.mockRestore());
+  const ahead = (ms: number, more = {}) =>
+    recordDueAt(nowMs + ms + 5_000, { doneThrough: nowMs + ms, ...more });
+  await put('synod/schedules/slightly', ahead(15_000));
+  await put('synod/schedules/paused', ahead(600_000, { isPaused: true }));
+  await put('synod/schedules/invoices', ahead(600_000));
+  await expect
+    .poll(sample, patience)
+    .toMatch(
+      /^scheduleAhead: the schedule "invoices" has run [^;]* until 2030-01-01T00:10:00.000Z has passed$/,
+    );
+  now.mockReturnValue(nowMs + 590_000);
+  expect(sample()).not.toContain('invoices');
+});

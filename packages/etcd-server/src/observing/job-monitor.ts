@@ -1,6 +1,7 @@
 /**
- * Detects long waits for locks and overdue or failing schedules, for `synod explain` and the metrics. A lock is a queue
- * of keys ordered by token (the key's create revision). The first `limit` keys hold the lock, and the rest wait.
+ * Detects long waits for locks, and schedules that fail, are overdue or have run ahead, for `synod explain` and the
+ * metrics. A lock is a queue of keys ordered by token (the key's create revision). The first `limit` keys hold the
+ * lock, and the rest wait.
  */
 import { describeValue, ownCopy } from '@synod/core/toolkit';
 import {
@@ -40,6 +41,8 @@ interface Lock {
 interface ScheduleSummary {
   readonly name: string;
   readonly lateFromMs: number;
+  /** No occurrence up to this time will start any more. It is in the future only if a clock is or was wrong. */
+  readonly doneThroughMs: number;
   /** 0 if no run has succeeded. */
   readonly succeededAtMs: number;
   /** Whether the last run failed or was lost. `false` while the schedule is paused, so pausing clears the alert. */
@@ -61,7 +64,7 @@ interface Failure {
 
 /** Time after which a wait for a lock is reported as `lockAwaited`, in milliseconds. */
 const noticedMs = 1_500;
-/** Time after which a wait for a lock is reported as `lockHeld`, and a schedule that is late or has failed. */
+/** Time after which a wait for a lock is reported as `lockHeld`, and a schedule that is late, early or failing. */
 const patienceMs = 15_000;
 /** Time for which a waiter that has given up is remembered. */
 const giveUpMs = 30_000;
@@ -189,6 +192,12 @@ export class JobMonitor {
       return `the schedule ${describeValue(name)} is ${formatDuration(nowMs - lateFromMs)} overdue: ${why}`;
     });
     report(
+      'scheduleAhead',
+      all.filter(({ doneThroughMs, isPaused }) => !isPaused && doneThroughMs - nowMs > patienceMs),
+      ({ name, doneThroughMs }) =>
+        `the schedule ${describeValue(name)} has run ${formatDuration(doneThroughMs - nowMs)} ahead, because a clock is or was wrong: no occurrence starts until ${new Date(doneThroughMs).toISOString()} has passed`,
+    );
+    report(
       'scheduleSkips',
       late.skipping ?? [],
       ({ name, run }) => `the run of the schedule ${describeValue(name)} in ${run?.process} has not ended`,
@@ -274,6 +283,7 @@ function scheduleOf(
     return {
       name: Buffer.from(key).toString('utf8', scheduleRecords.key.length),
       lateFromMs: lateFromOf(record),
+      doneThroughMs: record.doneThrough,
       succeededAtMs: succeededAt,
       isFailing: !isPaused && lastRun !== undefined && lastRun.outcome !== 'succeeded',
       failure: isPaused ? undefined : failureOf(record, earlier),

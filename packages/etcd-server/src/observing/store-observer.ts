@@ -65,11 +65,16 @@ export class StoreObserver extends NodeObserver {
   readonly callers = {
     failed: (code: string, message: string, address?: string) =>
       this.traffic.refusal(code, address, () => message),
-    gaveUp: (waitedMs: number, message: string) => this.traffic.gaveUp(waitedMs, undefined, () => message),
+    gaveUp: (waitedMs: number, error: Error) => {
+      if (this.#countedTimeouts.has(error)) return;
+      if (this.traffic.gaveUp(waitedMs, undefined, () => error.message)) this.#countedTimeouts.add(error);
+    },
     work: this.traffic.work,
     followLock: (key: Uint8Array, limit: number) => this.#jobs?.followLock(key, limit),
   };
   port: ObservedPort | undefined;
+  /** The client reports a timeout for its request, and again for the operation that has made the request. */
+  readonly #countedTimeouts = new WeakSet<Error>();
   #jobs: JobMonitor | undefined;
   readonly #options: ObserverOptions;
   #store: OpenStore | undefined;

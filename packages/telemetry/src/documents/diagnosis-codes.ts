@@ -69,6 +69,7 @@ export type EventKind =
   | 'refusedNode'
   | 'resent'
   | 'restarted'
+  | 'scheduleAhead'
   | 'scheduleFailing'
   | 'scheduleOverdue'
   | 'scheduleSkips'

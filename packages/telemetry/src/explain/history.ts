@@ -22,6 +22,7 @@ const phrases: Readonly<Record<string, string>> = {
   clockStepped: 'saw its clock jump',
   lockAwaited: 'saw callers wait for a lock',
   lockHeld: 'saw callers wait long for a lock',
+  scheduleAhead: 'saw a schedule that has run ahead',
   scheduleFailing: 'saw a failing schedule',
   scheduleOverdue: 'saw an overdue schedule',
   scheduleSkips: 'saw a schedule skip occurrences',
