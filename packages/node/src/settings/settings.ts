@@ -1,8 +1,17 @@
-/** Types, validation and flag names of the settings, all derived from the table in `table.ts`. */
+/**
+ * Types, validation and flag names of the settings. They are derived from one table, whose rows are in node-settings.ts,
+ * store-settings.ts and program-settings.ts. So are the environment variables, the keys of the configuration file, the
+ * help, the reference, and the names of settings in error messages.
+ *
+ * The comment of a row is its description everywhere: editors show it on the option, and a test copies it into the help
+ * and the reference. That test also compares the default in the comment with the real one. A default may depend only on earlier rows.
+ */
 import { InvalidArgumentError } from '@synod/core';
 import { parseKnown, parseObject } from '@synod/core/toolkit';
+import { nodeSettings } from './node-settings.js';
+import { programSettings } from './program-settings.js';
 import type { BaseSettings, Program, Setting } from './setting.js';
-import { nodeSettings, programSettings, storeSettings } from './table.js';
+import { storeSettings } from './store-settings.js';
 
 /** Maps each setting in `Rows`, a part of the table, to the type of its value. */
 export type SettingValues<Rows> = {
