@@ -1,0 +1,115 @@
+/** The typed calls of exposed commands. They check what a client sends, and pass it to the `CommandService`. */
+import { randomUUID } from 'node:crypto';
+import { CallRefusedError, isSynodError, type SynodError } from '@synod/core';
+import {
+  describeStack,
+  describeThrown,
+  emitWarning,
+  isCallRefusal,
+  parseChoice,
+  parseFunction,
+  parseKnown,
+} from '@synod/core/toolkit';
+import {
+  type ClientCall,
+  type Schema,
+  typedCalls,
+  type WebSocketServer,
+  withSchema,
+} from '@synod/transport-ws';
+import type { Exposable } from '../node/exposable.js';
+import { CommandService, hiddenMessage } from './command-service.js';
+import { type CommandAnswer, type CommandRequest, methodOf, sessionMethod } from './protocol.js';
+
+/** How a client's input becomes the input of a command. */
+export interface CommandDefinition<Sent, Input, User, Args> {
+  /** Validates what the client sends. Any Standard Schema, such as one of Zod, Valibot or ArkType. */
+  readonly input: Schema<Input, Sent>;
+  /**
+   * Returns the input of the machine's command, usually with the user's id added. To refuse the call, throw a
+   * `CallRefusedError`. It runs for each attempt, so it must change nothing. It may draw random ids.
+   */
+  readonly args: (input: Input, user: User) => Args | Promise<Args>;
+}
+
+/** A command warns of its failures at most this often, because clients decide how often it fails. */
+const warningMs = 1000;
+const sessionPattern = /^[\da-f-]{36}$/;
+
+/** The commands that one server offers. */
+export class ExposedCommands {
+  readonly #node: Exposable;
+  readonly #server: WebSocketServer;
+  readonly #service: CommandService;
+  /** For each exposed command, the time before which it does not warn again. */
+  readonly #quietUntilMs = new Map<string, number>();
+
+  constructor(node: Exposable, server: WebSocketServer) {
+    this.#node = node;
+    this.#server = server;
+    this.#service = new CommandService({
+      call: node.call,
+      newSessionId: randomUUID,
+      report: (name, error) => this.#warn(name, error.message, error.cause),
+    });
+    typedCalls(server, { [sessionMethod]: (name: unknown, call: ClientCall) => this.#open(name, call) });
+  }
+
+  /** @throws InvalidArgumentError when the machine has no such command, it is exposed already, or the definition is invalid. */
+  add(name: string, definition: CommandDefinition<unknown, unknown, unknown, unknown>): void {
+    parseChoice(name, 'the command', Object.keys(this.#node.machine.commands as object));
+    const { input: schema, args } = parseKnown(definition, `the definition of ${name}`, ['input', 'args']);
+    parseFunction(args, `args of ${name}`);
+    const validate = withSchema(schema, (value) => ({ value }));
+    const prepare = async (sent: unknown, call: ClientCall) => {
+      const { value } = await validate(sent, call).catch(refuseInput);
+      return await args(value, call.identity);
+    };
+    const attempt = async (request: unknown, call: ClientCall): Promise<CommandAnswer> => {
+      const { input: sent, ...position } = parseRequest(request);
+      const input = await prepare(sent, call).catch((error: unknown) => this.#refuse(name, error));
+      return await this.#service.run(name, { ...position, input }, call);
+    };
+    typedCalls(this.#server, { [methodOf('command', name)]: attempt });
+    this.#quietUntilMs.set(name, 0);
+  }
+
+  #open(name: unknown, call: ClientCall): Promise<string> {
+    if (typeof name === 'string' && this.#quietUntilMs.has(name)) return this.#service.open(name, call);
+    throw new CallRefusedError({
+      code: 'NO_SUCH_METHOD',
+      message: 'the server does not expose this command',
+    });
+  }
+
+  /** Ends an attempt that has failed before it reached the node. */
+  #refuse(name: string, error: unknown): never {
+    this.#node.monitoring.failed(name, error);
+    if (isCallRefusal(error)) throw error;
+    this.#warn(name, `the schema or args of ${name} failed: ${describeThrown(error)}`, error);
+    throw new CallRefusedError({ code: 'HANDLER_FAILED', message: hiddenMessage(name) });
+  }
+
+  #warn(name: string, message: string, thrown: unknown): void {
+    const nowMs = performance.now();
+    if (nowMs < (this.#quietUntilMs.get(name) ?? 0)) return;
+    this.#quietUntilMs.set(name, nowMs + warningMs);
+    emitWarning(message, { detail: describeStack(thrown) });
+  }
+}
+
+function parseRequest(request: unknown): CommandRequest {
+  const { session, number, input } = Object(request);
+  const isValid = typeof session === 'string' && sessionPattern.test(session) && Number.isSafeInteger(number);
+  // The number 0 would open a session under an id that the client has chosen.
+  if (isValid && number > 0) return { session, number, input };
+  const message = 'the call has no valid session and number: make it with createClient of synod/client';
+  throw new CallRefusedError({ code: 'INVALID_ARGUMENT', message });
+}
+
+/** The issues of an input are for the client. An exception of the schema, which is the error's cause, is not. */
+function refuseInput(error: SynodError): never {
+  throw isSynodError(error) && error.cause === undefined
+    ? new CallRefusedError(error)
+    : (error.cause ?? error);
+}
