@@ -35,7 +35,7 @@ export interface ExposeOptions<User extends ClientIdentity> extends WebSocketSer
 export type ResultOfCommand<Handler> = Handler extends (...all: never[]) => infer Result ? Result : never;
 
 /** A server for the clients of `createClient`. Export it, so that the page can import its type. */
-export interface Exposed<State, Commands, User extends ClientIdentity, Calls = unknown, Views = unknown>
+export interface Exposed<State, Commands, Old, User extends ClientIdentity, Calls = unknown, Views = unknown>
   extends Api<Calls, Views> {
   /**
    * Lets clients call a command of the machine. They get its result, or the `CallRefusedError` that its handler throws.
@@ -47,7 +47,7 @@ export interface Exposed<State, Commands, User extends ClientIdentity, Calls = u
   command<Name extends keyof Commands & string, Sent, Input>(
     name: Name,
     definition: CommandDefinition<Sent, Input, User, CallArguments<Commands[Name]>[0]>,
-  ): Exposed<State, Commands, User, Calls & Record<Name, [Sent, ResultOfCommand<Commands[Name]>]>, Views>;
+  ): Exposed<State, Commands, Old, User, Calls & Record<Name, [Sent, ResultOfCommand<Commands[Name]>]>, Views>;
   /** The underlying server, for `address`, `disconnect` and further `typedCalls`. */
   readonly server: WebSocketServer<User>;
   /**
@@ -86,10 +86,10 @@ const optionNames = [
  * await api.start();
  * ```
  */
-export function expose<State, Commands, User extends ClientIdentity>(
-  node: Node<State, Commands>,
+export function expose<State, Commands, Old, User extends ClientIdentity>(
+  node: Node<State, Commands, Old>,
   options: ExposeOptions<User>,
-): Exposed<State, Commands, User> {
+): Exposed<State, Commands, Old, User> {
   const internals = internalsOf(node);
   const { staleMs = callTimeoutMs, authenticate, ...others } = parseKnown(options, 'options', optionNames);
   parseInteger(staleMs, 'staleMs', 1, timerDelayMsMax);

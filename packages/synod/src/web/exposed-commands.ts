@@ -12,6 +12,7 @@ import {
 } from '@synod/core/toolkit';
 import {
   type ClientCall,
+  type InputLimits,
   type Schema,
   typedCalls,
   type WebSocketServer,
@@ -22,7 +23,7 @@ import { CommandService, hiddenMessage } from './command-service.js';
 import { type CommandAnswer, type CommandRequest, methodOf, sessionMethod } from './protocol.js';
 
 /** How a client's input becomes the input of a command. */
-export interface CommandDefinition<Sent, Input, User, Args> {
+export interface CommandDefinition<Sent, Input, User, Args> extends InputLimits {
   /** Validates what the client sends. Any Standard Schema, such as one of Zod, Valibot or ArkType. */
   readonly input: Schema<Input, Sent>;
   /**
@@ -58,9 +59,10 @@ export class ExposedCommands {
   /** @throws InvalidArgumentError when the machine has no such command, it is exposed already, or the definition is invalid. */
   add(name: string, definition: CommandDefinition<unknown, unknown, unknown, unknown>): void {
     parseChoice(name, 'the command', Object.keys(this.#node.machine.commands as object));
-    const { input: schema, args } = parseKnown(definition, `the definition of ${name}`, ['input', 'args']);
+    const known = ['input', 'args', 'membersMax', 'bytes'];
+    const { input: schema, args, ...limits } = parseKnown(definition, `the definition of ${name}`, known);
     parseFunction(args, `args of ${name}`);
-    const validate = withSchema(schema, (value) => ({ value }));
+    const validate = withSchema(schema, (value) => ({ value }), limits);
     const prepare = async (sent: unknown, call: ClientCall) => {
       const { value } = await validate(sent, call).catch(refuseInput);
       return await args(value, call.identity);
