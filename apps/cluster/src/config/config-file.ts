@@ -1,7 +1,9 @@
 /** Reads the YAML of a configuration file. Repeated keys, merge keys and further documents are treated as in etcd. */
 import { readFile } from 'node:fs/promises';
 import { InvalidArgumentError } from '@synod/core';
+import { fileText, lineAt } from '@synod/node/internal';
 import { describeCauses } from '@synod/telemetry/internal';
+import type { Document } from 'yaml';
 
 /** A mapping. A key without a value has `null`. */
 export type FileMapping = ReadonlyMap<string, FileMapping | FileText | null>;
@@ -19,7 +21,7 @@ type Yaml = typeof import('yaml');
  * Returns the mapping at the top of a file.
  *
  * @param onIgnored - Told about the parts of the file that have no effect.
- * @throws InvalidArgumentError if the file is missing, is not YAML, or holds no mapping.
+ * @throws InvalidArgumentError if the file is missing, is not YAML in UTF-8, or holds no mapping.
  */
 export async function readConfigFile(
   file: string,
@@ -29,7 +31,7 @@ export async function readConfigFile(
   const ignored = new Set<string>();
   let content: ReturnType<typeof contentOf>;
   try {
-    content = contentOf(yaml, await readFile(file, 'utf8'), ignored);
+    content = contentOf(yaml, fileText(await readFile(file)), ignored);
   } catch (error) {
     throw new InvalidArgumentError(`--config-file cannot be read: ${describeCauses(error)}`);
   }
@@ -51,6 +53,7 @@ function contentOf(yaml: Yaml, source: string, ignored: Set<string>): FileMappin
     schema: 'core',
   });
   if (document === undefined) return null;
+  checkCharacters(yaml, document, source);
   if (document.errors.length > 0) throw document.errors[0];
   if (further.some(({ contents }) => yaml.isCollection(contents)))
     ignored.add('a further document after "---", which is not read');
@@ -88,6 +91,26 @@ function contentOf(yaml: Yaml, source: string, ignored: Set<string>): FileMappin
     return mapping;
   };
   return convert(document.contents, []);
+}
+
+/** Refuses characters that would silently become part of a name or value. Comments may have any. */
+function checkCharacters(yaml: Yaml, document: Document, source: string): void {
+  yaml.visit(document, {
+    Scalar(_key, { range, type }) {
+      const [start = 0, end = 0] = range ?? [];
+      const written = source.slice(start, end);
+      const lineOf = (offset: number) => `line ${lineAt(source, start + offset)}`;
+      const undecoded = written.indexOf('\ufffd');
+      if (undecoded >= 0) fail(`${lineOf(undecoded)} is not encoded in UTF-8: save the file as UTF-8`);
+      const invisible = type === 'PLAIN' ? /[^\S \t\n]|\p{Cf}/u.exec(written) : null;
+      if (invisible === null) return;
+      const code = invisible[0].codePointAt(0)?.toString(16).toUpperCase().padStart(4, '0');
+      fail(
+        `${lineOf(invisible.index)} has the invisible character U+${code}, which YAML does not read as a space: ` +
+          'replace it with a space or remove it. If it belongs to a value, put that value in quotes',
+      );
+    },
+  });
 }
 
 function fail(problem: string): never {

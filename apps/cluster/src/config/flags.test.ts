@@ -150,7 +150,7 @@ describe('a repeated flag', () => {
 });
 
 describe('a configuration file', () => {
-  const read = async (yaml: string) => {
+  const read = async (yaml: string | Uint8Array) => {
     const file = path.join(root, 'node.yml');
     await fs.writeFile(file, yaml);
     return (await readFlags('node', ['--config-file', file])).settings;
@@ -178,6 +178,34 @@ describe('a configuration file', () => {
       await expect(read(yaml)).rejects.toThrow(/remove it/);
     },
   );
+
+  it.each(['\r', '\r\n'])('reads the same with the line end %j', async (end) => {
+    const yaml = '# The first node\nid: n1\ndata: >-\n  a\n  b\n';
+    expect(await read(`\ufeff${yaml.replaceAll('\n', end)}`)).toEqual(await read(yaml));
+  });
+
+  it.each([
+    ['is encoded in UTF-16: save it as UTF-8', Buffer.from('\ufeffid: n1\r\n', 'utf16le')],
+    ['is encoded in UTF-16: save it as UTF-8', Buffer.from('\ufeff# id: n1\n', 'utf16le').swap16()],
+    ['line 1 has a zero byte, as in UTF-16', Buffer.from('# id: n1\n', 'utf16le')],
+    ['line 2 is not encoded in UTF-8', Buffer.from('id: n1\ndata: "données"\n', 'latin1')],
+    ['line 2 has the invisible character U+00A0', 'id: n1\ndata:\u00a0a\ncluster: c\n'],
+    ['line 1 has the invisible character U+00A0', 'data:\u00a0a\n'],
+    ['line 2 has the invisible character U+00A0', 'id: n1\rdata: a\u00a0\r'],
+    ['line 2 has the invisible character U+200B', 'id: n1\n\u200bdata: a\n'],
+  ])('is refused with its cause: %s', async (cause, content) => {
+    await expect(read(content)).rejects.toThrow(cause);
+  });
+
+  it('may have any character in a comment, and invisible ones in quotes', async () => {
+    const comment = Buffer.from('# données\n', 'latin1');
+    const settings = await read(Buffer.concat([comment, Buffer.from('data: "a\u00a0b" # \u00a0\n')]));
+    expect(settings.directory).toBe('a\u00a0b');
+  });
+
+  it('expands neither variables nor the home directory', async () => {
+    expect((await read('data: ~/$STORE\n')).directory).toBe('~/$STORE');
+  });
 
   it("refuses one of Synod's keys without a value", async () => {
     await expect(read('token-file:\n')).rejects.toThrow(/token-file in .* is empty/);

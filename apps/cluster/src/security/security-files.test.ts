@@ -88,3 +88,30 @@ it.each(['#the-retired-token', '  #the-retired-token', '#'.repeat(16)])(
     expect(() => readTokens(file, '--token-file')).toThrow('no line that starts with #');
   },
 );
+
+describe('a token file', () => {
+  const tokens = ['the-first-secret-token', 'the-second-secret-token'];
+  const read = (content: string | Uint8Array) => {
+    const file = path.join(folder, 'tokens');
+    fs.writeFileSync(file, content);
+    return readTokens(file, '--token-file');
+  };
+
+  it.each(['\n', '\r\n', '\r'])('may have a byte order mark, and the line end %j', (end) => {
+    expect(read(`\ufeff${tokens.join(end)}${end}`)).toEqual(tokens);
+  });
+
+  it.each([
+    ['is encoded in UTF-16: save it as UTF-8', Buffer.from(`\ufeff${tokens[0]}`, 'utf16le')],
+    ['is encoded in UTF-16: save it as UTF-8', Buffer.from(`\ufeff${tokens[0]}`, 'utf16le').swap16()],
+    ['line 1 has a zero byte, as in UTF-16', Buffer.from(`${tokens[0]}`, 'utf16le')],
+    ['line 3 is too short', `${tokens[0]}\n\nsecret`],
+    ['line 1 is too long', 'secret'.repeat(200)],
+    ['line 1 contains a space', tokens.join('\u00a0')],
+    ['line 2 contains a character that is not printable ASCII', `${tokens.join('\r')}\u200b`],
+    ['all lines are empty', ' \n'],
+  ])('is refused without being quoted: %s', (cause, content) => {
+    expect(() => read(content)).toThrow(cause);
+    expect(() => read(content)).toThrow(/^--token-file names (?!.*secret)/);
+  });
+});

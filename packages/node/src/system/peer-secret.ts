@@ -12,6 +12,7 @@ import { describeThrown } from '@synod/core/toolkit';
 import { ownerOnly } from '@synod/storage-wal';
 import type { TransportTls } from '@synod/transport-ws';
 import { exists, writeNewFile } from '../data-directory/new-file.js';
+import { fileText } from '../settings/file-text.js';
 import type { Program } from '../settings/setting.js';
 import { spellSetting } from '../settings/settings.js';
 
@@ -90,7 +91,7 @@ async function readOrCreate(file: string, isChosen: boolean): Promise<string> {
   const handle = await open(file, constants.O_RDONLY | constants.O_NONBLOCK, ownerOnly.file);
   try {
     checkPrivate(await handle.stat(), isChosen);
-    const secret = (await handle.readFile('utf8')).trim();
+    const secret = fileText(await handle.readFile()).trim();
     if (!/^[ -~]{16,1024}$/.test(secret))
       throw new Error('it must contain one line of 16 to 1024 printable ASCII characters');
     return secret;
