@@ -48,7 +48,7 @@ describe('checkFiles', () => {
       'kv/bad.txt': keyValue(''),
       'README.md': '# no history',
     });
-    expect(await check(folder)).toBe(true);
+    expect(await check(folder)).toBe(false);
     expect(printed.slice(0, -1)).toEqual([
       'a.log: not linearizable',
       'b.log: linearizable',
@@ -59,6 +59,11 @@ describe('checkFiles', () => {
     expect(warned).toEqual([]);
   });
 
+  it('fails after a violation', async () => {
+    await write({ 'a.log': jepsen(2) });
+    expect(await check(folder)).toBe(false);
+  });
+
   it('checks one file', async () => {
     await write({ 'a.log': jepsen(1), 'b.log': jepsen(1) });
     expect(await check(path.join(folder, 'a.log'))).toBe(true);
@@ -66,9 +71,9 @@ describe('checkFiles', () => {
     expect(printed).toHaveLength(2);
   });
 
-  it('prints unknown when a limit ends the check', async () => {
+  it('prints unknown and fails when a limit ends the check', async () => {
     await write({ 'a.log': jepsen(1) + jepsen(1) });
-    expect(await check(folder, { steps: 1 })).toBe(true);
+    expect(await check(folder, { steps: 1 })).toBe(false);
     expect(printed[0]).toBe('a.log: unknown');
   });
 
@@ -77,8 +82,8 @@ describe('checkFiles', () => {
     expect(await check(folder)).toBe(false);
     expect(printed.slice(0, -1)).toEqual(['a.log: unknown', 'b.log: linearizable', 'c.txt: unknown']);
     expect(warned).toEqual([
-      'a.log is not a valid history: neither a Jepsen log of a register nor a log of EDN maps of a key-value store',
-      'c.txt is not a valid history: line 1: not a map from keywords to values',
+      expect.stringMatching(/^a.log is not a valid history: line 1: "something else" is not an event/),
+      expect.stringMatching(/^c.txt is not a valid history: line 1: .* is not valid EDN/),
     ]);
   });
 
@@ -94,7 +99,7 @@ describe('checkFiles', () => {
   it('creates pages for the histories that are not linearizable', async () => {
     await write({ 'a.log': jepsen(2), 'b.log': jepsen(1), 'kv/c.txt': keyValue('y') });
     const pictures = path.join(folder, 'pictures', 'new');
-    expect(await check(folder, { pictures })).toBe(true);
+    expect(await check(folder, { pictures })).toBe(false);
     expect((await fs.readdir(pictures)).sort()).toEqual(['a.log.html', 'kv-c.txt.html']);
     expect(await fs.readFile(path.join(pictures, 'a.log.html'), 'utf8')).toContain('read 2');
   });

@@ -5,18 +5,11 @@
 
 import * as fs from 'node:fs/promises';
 import * as path from 'node:path';
-import { DecodeError, isSynodError } from '@synod/core';
-import {
-  checkHistory,
-  compareAndSetRegister,
-  keyValue,
-  renderHistory,
-  type Verdict,
-} from '@synod/linearizability';
+import { isSynodError } from '@synod/core';
+import { checkHistory, renderHistory, type Verdict } from '@synod/linearizability';
 import { Command } from 'commander';
 import { parseCount, parseSeconds } from '../flags.js';
-import { isJepsenLog, parseJepsenLog } from './jepsen-log.js';
-import { isKeyValueLog, parseKeyValueLog } from './key-value-log.js';
+import { readRecording } from './recording.js';
 
 /** Options for checking files. */
 export interface FileOptions {
@@ -37,8 +30,8 @@ const extensions = new Set(['.log', '.txt', '.edn']);
 /** The subcommand `histories`. */
 export const command = new Command('histories')
   .description(
-    'Checks recorded histories for linearizability: Jepsen logs of a register with compare-and-set, and logs of EDN ' +
-      'maps of a key-value store with get, put and append. Prints one line for each file, and the total time.',
+    "Checks histories for linearizability: Jepsen's log, history.txt or history.edn of one register, or EDN maps of a " +
+      'key-value store. Prints one line for each file, and the total time. Exits with 1 unless all are linearizable.',
   )
   .argument('<place>', 'a file, or a folder with files that end in .log, .txt or .edn')
   .option(
@@ -53,12 +46,12 @@ export const command = new Command('histories')
 
 async function run(place: string, flags: Omit<FileOptions, 'print' | 'warn'>): Promise<void> {
   const options = { ...flags, print: console.log, warn: console.error };
-  const allRead = await checkFiles(place, options).catch((error: unknown) => {
+  const allPass = await checkFiles(place, options).catch((error: unknown) => {
     if (!isFileError(error)) throw error;
     process.stderr.write(`${error.message}\n`);
     return false;
   });
-  if (!allRead) process.exitCode = 1;
+  if (!allPass) process.exitCode = 1;
 }
 
 /**
@@ -66,32 +59,35 @@ async function run(place: string, flags: Omit<FileOptions, 'print' | 'warn'>): P
  * each file, `NAME: linearizable`, `not linearizable` or `unknown`, and at the end a line with the total time.
  *
  * @param place - A file or folder.
- * @returns Whether there was at least one file and all files could be read.
+ * @returns Whether there was at least one file and all are linearizable.
  */
 export async function checkFiles(place: string, options: FileOptions): Promise<boolean> {
   const files = await historyFiles(place);
   if (files.length === 0)
     options.warn(`${place} contains no files that end in ${[...extensions].join(', ')}`);
   if (options.pictures !== undefined) await fs.mkdir(options.pictures, { recursive: true });
-  let allRead = files.length > 0;
+  let allPass = files.length > 0;
   const started = performance.now();
   for (const { name, file } of files) {
     const verdict = await checkFile(name, file, options);
     options.print(`${name}: ${verdict ?? 'unknown'}`);
-    if (verdict === undefined) allRead = false;
+    if (verdict !== 'linearizable') allPass = false;
   }
   const seconds = (performance.now() - started) / 1000;
   options.print(`${files.length} ${files.length === 1 ? 'history' : 'histories'} in ${seconds.toFixed(3)} s`);
-  return allRead;
+  return allPass;
 }
 
 /** Returns `undefined` if the file cannot be read. */
 async function checkFile(name: string, file: string, options: FileOptions): Promise<Verdict | undefined> {
   const { steps: stepsMax = Number.POSITIVE_INFINITY, seconds, pictures, warn } = options;
-  const recording = await readRecording(file).catch((error: unknown) => {
-    if (!isSynodError(error) && !isFileError(error)) throw error;
-    warn(`${name} is not a valid history: ${error.message}`);
-  });
+  const recording = await fs
+    .readFile(file)
+    .then(readRecording)
+    .catch((error: unknown) => {
+      if (!isSynodError(error) && !isFileError(error)) throw error;
+      warn(`${name} is not a valid history: ${error.message}`);
+    });
   if (recording === undefined) return undefined;
   const { model, operations } = recording;
   if (operations.length === 0) warn(`${name} has no operations`);
@@ -116,17 +112,4 @@ async function historyFiles(place: string): Promise<{ readonly name: string; rea
 
 function isFileError(error: unknown): error is Error {
   return error instanceof Error && 'syscall' in error;
-}
-
-/**
- * Reads a Jepsen log of a register, or a log of EDN maps of a key-value store. An empty file is an empty history.
- *
- * @throws DecodeError when the text has neither format, or a line is invalid.
- */
-async function readRecording(file: string) {
-  const text = await fs.readFile(file, 'utf8');
-  if (text.trim() === '') return { model: compareAndSetRegister(), operations: [] };
-  if (isKeyValueLog(text)) return { model: keyValue({ absent: '' }), operations: parseKeyValueLog(text) };
-  if (isJepsenLog(text)) return { model: compareAndSetRegister(), operations: parseJepsenLog(text) };
-  throw new DecodeError('neither a Jepsen log of a register nor a log of EDN maps of a key-value store');
 }

@@ -1,53 +1,59 @@
-/** Pairs each invocation in a Jepsen log with its completion. The parsers of both log formats use this. */
+/** The events of a recorded history, whatever the form of its file. */
 import { DecodeError } from '@synod/core';
-import { type CallId, History, type Operation } from '@synod/linearizability';
+import type { EdnValue } from './edn.js';
 
-/** One line of a log. */
-export interface LogEvent<Input, Output> {
+/** One line of a history. */
+export interface LogEvent {
   readonly process: number | string;
   /**
    * `invoke`: the operation begins. `ok`: it was answered. `fail`: it definitely did not happen. `info`: it may have
    * happened or may still happen.
    */
-  readonly type: string;
-  /** Name of the operation. */
+  readonly type: 'invoke' | 'ok' | 'fail' | 'info';
+  /** Name of the operation, without a colon. */
   readonly name: string;
-  /** Returns the arguments of an invocation. */
-  readonly input: () => Input;
-  /** The answer, if the type is `ok`. */
-  readonly output: Output | undefined;
+  /** `undefined` if the line has no key. */
+  readonly key?: EdnValue | undefined;
+  /** The argument or the answer; `undefined` if the line has none. */
+  readonly value: EdnValue | undefined;
+  /** Whether the line gives a reason for a failure. */
+  readonly hasError: boolean;
+}
+
+/** The events of a file by the numbers of their lines, in ascending order. */
+export type Events = ReadonlyMap<number, LogEvent>;
+
+/**
+ * Reads the events of a text.
+ *
+ * @param eventOf - Returns the event of a line, or `undefined` if it has none. It does not get empty lines.
+ * @throws DecodeError when a line is invalid. The message gives the line number.
+ */
+export function readEvents(text: string, eventOf: (line: string) => LogEvent | undefined): Events {
+  const events = new Map<number, LogEvent>();
+  for (const [index, line] of text.split('\n').entries()) {
+    if (line.trim() === '') continue;
+    const event = inLine(index + 1, () => eventOf(line.trim()));
+    if (event !== undefined) events.set(index + 1, event);
+  }
+  return events;
+}
+
+/** Runs a step, and adds a line number to its DecodeError. */
+export function inLine<Result>(line: number, step: () => Result): Result {
+  try {
+    return step();
+  } catch (error) {
+    throw error instanceof DecodeError ? new DecodeError(`line ${line}: ${error.message}`) : error;
+  }
 }
 
 /**
- * Reads a history, with the line number as the time.
+ * Returns the type of an event from its name without a colon.
  *
- * @param eventOf - Returns the event of a line, or `undefined` if it has none.
- * @throws DecodeError when a line is invalid. The message gives the line number.
+ * @throws DecodeError when there is no such type.
  */
-export function readEvents<Input, Output>(
-  text: string,
-  eventOf: (line: string) => LogEvent<Input, Output> | undefined,
-): readonly Operation<Input, Output>[] {
-  const history = new History<Input, Output>();
-  const waiting = new Map<number | string, { readonly call: CallId; readonly name: string }>();
-  const record = ({ process, type, name, input, output }: LogEvent<Input, Output>, at: number) => {
-    // If a process invokes an operation before the previous one was answered, the previous one stays open.
-    if (type === 'invoke') return waiting.set(process, { call: history.invoke(process, input(), at), name });
-    const asked = waiting.get(process);
-    if (asked?.name !== name)
-      throw new DecodeError(`process ${process} completes an operation ${name} that it did not invoke`);
-    waiting.delete(process);
-    if (type === 'ok') return history.ok(asked.call, output, at);
-    if (type === 'fail' || type === 'info') return history[type](asked.call);
-    throw new DecodeError(`the event type is :${type}; it must be :invoke, :ok, :fail or :info`);
-  };
-  for (const [index, line] of text.split('\n').entries()) {
-    try {
-      const event = eventOf(line);
-      if (event !== undefined) record(event, index + 1);
-    } catch (error) {
-      throw error instanceof DecodeError ? new DecodeError(`line ${index + 1}: ${error.message}`) : error;
-    }
-  }
-  return history.operations();
+export function eventType(name: string): LogEvent['type'] {
+  if (name === 'invoke' || name === 'ok' || name === 'fail' || name === 'info') return name;
+  throw new DecodeError(`the event type is :${name}; it must be :invoke, :ok, :fail or :info`);
 }
