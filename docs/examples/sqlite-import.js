@@ -3,7 +3,8 @@ import { backup, DatabaseSync } from 'node:sqlite';
 import { createCluster } from '@synod/node/backup';
 import { applicationId, SqliteMachine } from './sqlite-machine.js';
 
-const [file = ''] = process.argv.slice(2);
+const [file = '', ...given] = process.argv.slice(2);
+const ids = given.length > 0 ? given : ['n1', 'n2', 'n3'];
 accessSync(file); // SQLite's own error would not name the cause.
 // Only a copy gets the machine's id, so that no server ever replaces the original.
 using scratch = mkdtempDisposableSync('scratch-');
@@ -15,6 +16,6 @@ const copy = `${scratch.path}/copy.db`;
   db.exec(`PRAGMA application_id = ${applicationId}`);
 }
 const machine = new SqliteMachine(copy);
-const options = { cluster: 'bookings', directory: 'data/sqlite', ids: ['n1', 'n2', 'n3'] };
+const options = { cluster: 'bookings', directory: 'data/sqlite', ids };
 await createCluster(options, async () => ({ machine }));
 machine.close();

@@ -1,5 +1,5 @@
 import { appendFileSync, closeSync, openSync, readSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { DatabaseSync } from 'node:sqlite';
+import { constants, DatabaseSync } from 'node:sqlite';
 
 /** The `application_id` of the files that the machine has written: "Synd" in ASCII. */
 export const applicationId = 0x53796e64;
@@ -14,13 +14,20 @@ const unsafeFunctions = [
   ...['date', 'time', 'datetime', 'julianday', 'unixepoch', 'strftime', 'timediff'],
 ];
 
+/** Pragmas whose value names what they read. SQLite itself runs `quick_check` for ALTER TABLE. */
+const readingPragmas = /^(quick_check|foreign_key_(check|list)|(table|index)_(info|xinfo|list))$/i;
+
+/** Pragmas that depend on the connection, although they need no value. */
+const localPragmas = /^(optimize|wal_checkpoint|database_list)$/i;
+
 /** Codes of the errors that are the same on all nodes: SQLITE_ERROR, TOOBIG, CONSTRAINT, MISMATCH and RANGE. */
 const errorsOfStatements = [1, 18, 19, 20, 25];
 
 /** A state machine that executes transactions on an SQLite file. */
 export class SqliteMachine {
   machineKind = 'sqlite';
-  settings = { resultsMax }; // a node with another value is refused
+  // A node refuses a log that was written with other settings. To change them, import the file into a new cluster.
+  settings = { resultsMax, rules: 2 };
   keptState = {
     isEmpty: () => this.query('SELECT 1 FROM sqlite_schema LIMIT 1').length === 0,
     // A new file has no table, and no counter from an earlier start.
@@ -29,6 +36,7 @@ export class SqliteMachine {
   #file;
   #db;
 
+  /** Opens or creates the file. Keep it inside the node's directory, so that both are moved together. */
   constructor(file) {
     checkOwnFile(file);
     this.#file = file;
@@ -37,7 +45,7 @@ export class SqliteMachine {
 
   /** Returns the rows of a statement that only reads. Call it within `node.read`. */
   query(sql, ...parameters) {
-    return this.#db.prepare(sql).all(...parameters);
+    return this.#run(sql, parameters, false);
   }
 
   /** Returns the result of a recent transaction: `{ rows }` or `{ error }`. */
@@ -47,12 +55,12 @@ export class SqliteMachine {
   }
 
   apply(_index, command) {
-    const { id, statements } = JSON.parse(Buffer.from(command).toString());
+    const { id, statements, isRebuild } = JSON.parse(Buffer.from(command).toString());
     this.#db.exec(`
       PRAGMA query_only = OFF;
       CREATE TABLE IF NOT EXISTS replicated_results (number INTEGER PRIMARY KEY, id TEXT UNIQUE, result TEXT)`);
     if (this.resultOf(id) === undefined) {
-      const result = JSON.stringify(this.#transact(statements));
+      const result = JSON.stringify(this.#transact(statements, isRebuild));
       const insert = this.#db.prepare('INSERT INTO replicated_results (id, result) VALUES (?, ?)');
       const oldest = Number(insert.run(id, result).lastInsertRowid) - resultsMax;
       this.#db.prepare('DELETE FROM replicated_results WHERE number <= ?').run(oldest);
@@ -84,12 +92,20 @@ export class SqliteMachine {
     rmSync(`${this.#file}.incoming`, { force: true });
   }
 
-  #transact(statements) {
+  #transact(statements, isRebuild) {
     try {
-      this.#db.exec('BEGIN');
-      const rows = statements.map(([sql, ...parameters]) => this.query(sql, ...parameters));
+      // While foreign keys are on, DROP TABLE also deletes or changes the rows that refer to the table.
+      this.#db.exec(`PRAGMA foreign_keys = ${isRebuild ? 'OFF' : 'ON'}; BEGIN`);
+      const rows = statements.map(([sql, ...parameters]) => this.#run(sql, parameters, isRebuild)).at(-1);
+      if (!survivesJson(rows ?? []))
+        throw new Error('a result must consist of strings, finite numbers and null: select hex() of a BLOB');
+      const orphan = isRebuild && this.#db.prepare('PRAGMA foreign_key_check').get();
+      if (orphan)
+        throw new Error(
+          `rows of ${orphan.table} would refer to missing rows of ${orphan.parent}: correct or delete them`,
+        );
       this.#db.exec('COMMIT');
-      return { rows: rows.at(-1) };
+      return { rows };
     } catch (error) {
       // A full or broken disk affects only this node, which must stop instead of skipping the transaction.
       if (error.errcode !== undefined && !errorsOfStatements.includes(error.errcode % 256)) throw error;
@@ -97,6 +113,56 @@ export class SqliteMachine {
       return { error: error.message };
     }
   }
+
+  /** Runs a statement of the application, unless it breaks a rule. */
+  #run(sql, parameters, isRebuild) {
+    let refusal;
+    this.#db.setAuthorizer((...access) => {
+      refusal ??= brokenRule(isRebuild, ...access);
+      return refusal === undefined ? constants.SQLITE_OK : constants.SQLITE_DENY;
+    });
+    try {
+      const statement = this.#db.prepare(sql);
+      if (statement.sourceSQL.trim() !== sql.trim())
+        throw new Error('text after a semicolon is refused: put each statement in a string of its own');
+      return statement.all(...parameters);
+    } catch (error) {
+      // SQLite's own error says only "not authorized".
+      throw refusal === undefined ? error : new Error(refusal);
+    } finally {
+      this.#db.setAuthorizer(null);
+    }
+  }
+}
+
+/** Returns the rule that an access breaks, if any. See https://sqlite.org/c3ref/c_alter_table.html for the arguments. */
+function brokenRule(isRebuild, action, name, detail, database, triggerOrView) {
+  const is = (...actions) => actions.some((each) => action === constants[`SQLITE_${each}`]);
+  if (is('TRANSACTION', 'SAVEPOINT'))
+    return 'transaction control is refused: pass all statements of a transaction to one call of execute';
+  if (is('ATTACH')) return 'ATTACH is refused, because only one file is replicated: keep all tables in it';
+  if (is('INSERT') && database === 'temp')
+    return 'temporary objects are refused, because a restart loses them: use WITH, or an ordinary table';
+  if (is('PRAGMA') && (detail === null ? localPragmas.test(name) : !readingPragmas.test(name)))
+    return `PRAGMA ${name} is refused, because it can make the nodes differ: remove it`;
+  if (is('FUNCTION') && triggerOrView === null && unsafeFunctions.includes(detail)) return unsafeCall(detail);
+  if (!is('READ') && [name, detail].includes('replicated_results'))
+    return 'only the machine may change replicated_results: use a table of your own';
+  if (is('DROP_TABLE', 'DROP_VTABLE') && !isRebuild)
+    return 'only a rebuild may use DROP TABLE: write the migration as { rebuild: [...] }, or pass isRebuild';
+  return undefined;
+}
+
+function unsafeCall(name) {
+  return `${name}() can differ between nodes: pass its value as a parameter`;
+}
+
+/** Returns whether JSON keeps a value as it is. It would turn `undefined` into `null`, for example. */
+function survivesJson(value) {
+  if (value === null || ['string', 'boolean'].includes(typeof value)) return true;
+  if (typeof value !== 'object') return Number.isFinite(value);
+  const isPlain = [Array.prototype, Object.prototype, null].includes(Object.getPrototypeOf(value));
+  return isPlain && Object.values(value).every(survivesJson);
 }
 
 /** Reads the header without SQLite, which would write the log that a killed server has left into any file. */
@@ -120,9 +186,10 @@ function openDatabase(file) {
     PRAGMA journal_mode = WAL;
     PRAGMA synchronous = NORMAL;
     PRAGMA query_only = ON`);
+  // Defaults and triggers can call these too. Without `deterministic`, an imported index on one would be malformed.
   for (const name of unsafeFunctions)
-    db.function(name, { varargs: true }, () => {
-      throw new Error(`${name}() can differ between nodes: pass its value as a parameter`);
+    db.function(name, { varargs: true, deterministic: true }, () => {
+      throw new Error(unsafeCall(name));
     });
   return db;
 }
@@ -130,10 +197,13 @@ function openDatabase(file) {
 /**
  * Executes statements, each `[sql, ...parameters]`, as one transaction on all nodes. Returns `{ rows }` of the last
  * statement, or `{ error }` if the transaction was rolled back. If the call throws, repeat it with the same `id`.
+ * With `isRebuild`, the transaction may drop tables, and its foreign keys are only checked at its end.
  */
-export async function execute(node, machine, id, statements) {
+export async function execute(node, machine, id, statements, { isRebuild = false } = {}) {
   if (typeof id !== 'string') throw new TypeError('the id of a transaction must be a string');
-  const command = Buffer.from(JSON.stringify({ id, statements }));
+  if (!survivesJson(statements))
+    return { error: 'a parameter must be a string, a finite number or null: convert it first' };
+  const command = Buffer.from(JSON.stringify({ id, statements, isRebuild }));
   await node.retry((timeoutMs) => node.submit(command, { timeoutMs }));
   return await node.retry((timeoutMs) => node.read(() => machine.resultOf(id), { timeoutMs }));
 }

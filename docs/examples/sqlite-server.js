@@ -5,7 +5,10 @@ import { parseArgs } from 'node:util';
 import { openSystemNode } from '@synod/node/system';
 import { execute, SqliteMachine } from './sqlite-machine.js';
 
-/** The changes of the schema. Add new ones at the end, and never edit one that has run. */
+/**
+ * The changes of the schema. Each is a statement, a list of statements, or `{ rebuild: [...] }` if it drops a table.
+ * Add new ones at the end, and never edit one that has run.
+ */
 const migrations = [
   'CREATE TABLE IF NOT EXISTS bookings (number INTEGER PRIMARY KEY AUTOINCREMENT, seat TEXT UNIQUE, guest TEXT, at TEXT)',
 ];
@@ -15,13 +18,14 @@ const options = { http: text, peers: text, address: text, join: text, replaces: 
 const { values, positionals } = parseArgs({ options, allowPositionals: true });
 const [id = 'n1'] = positionals;
 
-mkdirSync('data/sqlite', { recursive: true, mode: 0o700 });
-const machine = new SqliteMachine(`data/sqlite/${id}.db`);
+const directory = `data/sqlite/${id}`;
+mkdirSync(directory, { recursive: true, mode: 0o700 });
+const machine = new SqliteMachine(`${directory}/state.db`);
 const node = await openSystemNode({
   id,
   machine,
   cluster: 'bookings',
-  directory: `data/sqlite/${id}`,
+  directory,
   peers: values.peers
     ? Object.fromEntries(values.peers.split(',').map((peer) => peer.split('=')))
     : undefined,
@@ -35,7 +39,7 @@ const server = createServer((request, response) => void respond(request, respons
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void shutDown());
 
 if (values.replaces) await keepTrying(() => node.members.replace(values.replaces ?? '', id));
-for (const [version, sql] of migrations.entries()) await migrate(version, sql);
+for (const [version, migration] of migrations.entries()) await migrate(version, migration);
 server.listen(Number(values.http), '127.0.0.1', () => console.log(`${id} serves`));
 
 async function shutDown() {
@@ -72,14 +76,18 @@ async function answer(request) {
 }
 
 /** Changes the schema, unless a server has done so before. In that case, the version's row already exists. */
-async function migrate(version, sql) {
+async function migrate(version, migration) {
+  const isRebuild = migration.rebuild !== undefined;
+  const steps = [migration.rebuild ?? migration].flat();
   const statements = [
     ['CREATE TABLE IF NOT EXISTS migrations (version INTEGER PRIMARY KEY)'],
     ['INSERT INTO migrations VALUES (?)', version],
-    [sql],
+    ...steps.map((sql) => [sql]),
   ];
-  const { error } = await keepTrying(() => execute(node, machine, crypto.randomUUID(), statements));
-  if (error !== undefined && !error.includes('migrations.version')) throw new Error(`${sql}: ${error}`);
+  const transact = () => execute(node, machine, crypto.randomUUID(), statements, { isRebuild });
+  const { error } = await keepTrying(transact);
+  if (error !== undefined && !error.includes('migrations.version'))
+    throw new Error(`${steps.join('; ')}: ${error}`);
 }
 
 /** Repeats a step of the start until it succeeds. The process stays, because the cluster may need its vote. */

@@ -1,12 +1,14 @@
-/** The guide "Replicate SQLite": its machine alone, and its servers on real processes. */
-import { copyFile, mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+/** The guide "Replicate SQLite": its servers and their files. `sqlite-rules.slow.test.ts` has the rules for statements. */
+import { copyFile, mkdir, readdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { fileURLToPath } from 'node:url';
+import { gunzipSync } from 'node:zlib';
 import {
   cleanUp,
   eventually,
   reservePorts,
+  runCommand,
   Subprocess,
   temporaryDirectory,
   waitFor,
@@ -16,6 +18,7 @@ import { afterEach, expect, it } from 'vitest';
 afterEach(cleanUp);
 
 const example = (name: string) => fileURLToPath(new URL(`../examples/sqlite-${name}.js`, import.meta.url));
+const guide = await readFile(new URL('../guide/replicate-sqlite.md', import.meta.url), 'utf8');
 const ids = ['n1', 'n2', 'n3'];
 
 interface Booking {
@@ -28,8 +31,26 @@ async function createSite() {
   const first = await reservePorts(10);
   const peerOf = (id: string) => `ws://127.0.0.1:${first + Number(id.slice(1)) - 1}`;
   const httpOf = (id: string) => first + Number(id.slice(1)) + 4;
+  await symlink(fileURLToPath(new URL('../node_modules', import.meta.url)), join(cwd, 'node_modules'));
+  await writeFile(join(cwd, 'package.json'), '{ "type": "module" }');
+  for (const name of ['machine', 'server', 'import', 'restore', 'recover'])
+    await copyFile(example(name), join(cwd, `sqlite-${name}.js`));
   const run = (name: string, ...args: string[]) =>
-    new Subprocess([process.execPath, example(name), ...args], { cwd, env: { SYNOD_TOKEN: 'x'.repeat(16) } });
+    new Subprocess([process.execPath, `sqlite-${name}.js`, ...args], {
+      cwd,
+      env: { SYNOD_TOKEN: 'x'.repeat(16) },
+    });
+  /** Runs the block of shell commands in the guide that contains a text. */
+  const followGuide = (text: string) => {
+    const commands = guide.match(/(?<=```sh\n)[^`]*/g)?.find((block) => block.includes(text));
+    return runCommand('sh', '-ec', `cd "$0"\n${commands ?? expect.unreachable()}`, cwd);
+  };
+  /** Appends migrations to those of the guide's server. */
+  const addMigrations = async (...migrations: unknown[]) => {
+    const source = await readFile(example('server'), 'utf8');
+    const edited = source.replace(/^\];/m, () => `...${JSON.stringify(migrations)}];`);
+    await writeFile(join(cwd, 'sqlite-server.js'), edited);
+  };
   const peers = (members = ids) => ['--peers', members.map((id) => `${id}=${peerOf(id)}`).join()];
   const start = (id: string, args = peers()) => run('server', id, '--http', String(httpOf(id)), ...args);
   const url = (id: string) => `http://127.0.0.1:${httpOf(id)}/bookings`;
@@ -50,16 +71,16 @@ async function createSite() {
       return (await response.json()) as Booking[];
     });
   const data = (...names: string[]) => join(cwd, 'data', 'sqlite', ...names);
-  const moveAway = async (id: string) => {
-    await mkdir(data('saved'), { recursive: true });
-    for (const name of await readdir(data()))
-      if (name.startsWith(`${id}.db`)) await rename(data(name), data('saved', name));
+  /** Returns the rows of a table in the file of a stopped server. */
+  const rowsOf = (id: string, table: string) => {
+    using db = new DatabaseSync(data(id, 'state.db'));
+    return db.prepare(`SELECT * FROM ${table}`).all().map(Object.values);
   };
-  return { cwd, data, peerOf, peers, run, start, post, book, list, moveAway };
+  return { cwd, data, peerOf, peers, run, followGuide, addMigrations, start, post, book, list, rowsOf };
 }
 
 it('the servers keep each booking once through kills, a snapshot and a replacement', async () => {
-  const { data, peerOf, start, post, book, list, moveAway } = await createSite();
+  const { data, peerOf, followGuide, start, post, book, list, rowsOf } = await createSite();
   const servers = new Map(ids.map((id) => [id, start(id)]));
   const server = (id: string) => servers.get(id) ?? expect.unreachable();
   const booked: Booking[] = [];
@@ -90,21 +111,20 @@ it('the servers keep each booking once through kills, a snapshot and a replaceme
   });
   expect(await hasSnapshot('n1')).toBe(false);
   expect((await post('n2', '1', 'another key')).status).toBe(409);
+  // The node has not released SQLite's lock on the file in its directory.
+  expect(() => rowsOf('n1', 'bookings')).toThrow(/locked/);
 
   // Long keys reach the default size between two snapshots sooner.
   const snapshotted = () => waitFor('snapshots', async () => (await hasSnapshot('n1')) && hasSnapshot('n2'));
   await underLoad(ids, snapshotted, '-'.repeat(15_000));
   await underLoad(ids, () => killAndStart(ids));
 
-  // The directory of n3 is lost. Its file is the only thing left, and must stay whole.
+  // The log of n3 is lost. Its file is the only thing left, and must stay whole.
   await server('n3').stop();
-  await rm(data('n3'), { recursive: true });
+  for (const name of await readdir(data('n3')))
+    if (!name.startsWith('state.db')) await rm(data('n3', name), { recursive: true });
   expect(await start('n3').ended).toMatchObject({ code: 1, stderr: expect.stringContaining('is not empty') });
-  await moveAway('n3');
-  {
-    using db = new DatabaseSync(data('saved', 'n3.db'));
-    expect(db.prepare('SELECT count(*) AS count FROM bookings').get()).toEqual({ count: booked.length });
-  }
+  expect(rowsOf('n3', 'bookings')).toHaveLength(booked.length);
   const members = ['n1', 'n2', 'n4'];
   await underLoad(members, async () => {
     servers.set('n4', start('n4', ['--address', peerOf('n4'), '--join', peerOf('n1'), '--replaces', 'n3']));
@@ -114,7 +134,7 @@ it('the servers keep each booking once through kills, a snapshot and a replaceme
   // n4 has a vote now, and a server gets its database back from its own directory.
   expect(await server('n2').stop('SIGTERM')).toMatchObject({ code: 0 });
   await underLoad(['n1', 'n4'], () => killAndStart(['n4']));
-  await moveAway('n2');
+  await followGuide('mkdir saved');
   server('n2').start();
   await underLoad(members, () => server('n2').printed('serves'));
 }, 300_000);
@@ -139,9 +159,9 @@ it.each(['SIGTERM', 'SIGKILL'] as const)(
     const trial = start('n1', []);
     await trial.printed('serves');
     await trial.stop(signal);
-    await copyFile(join(cwd, 'old.db'), data('n1.db'));
+    await copyFile(join(cwd, 'old.db'), data('n1', 'state.db'));
     expect((await start('n1', []).ended).stderr).toContain('was not written by this machine');
-    expect(await readFile(data('n1.db'))).toEqual(original);
+    expect(await readFile(data('n1', 'state.db'))).toEqual(original);
   },
 );
 
@@ -165,12 +185,13 @@ it('an existing database is imported, and is refused without the import', async 
   expect((await run('import', 'mistyped.db').ended).stderr).toContain('ENOENT');
   await run('import', 'old.db').result();
   expect(await readFile(join(cwd, 'old.db'))).toEqual(original);
-  // n1 has a snapshot, and n4 has no directory.
+  // n1 has a snapshot, and n4 has none.
+  await mkdir(data('n4'));
   for (const id of ['n1', 'n4']) {
-    await copyFile(join(cwd, 'old.db'), data(`${id}.db`));
+    await copyFile(join(cwd, 'old.db'), data(id, 'state.db'));
     expect((await start(id, []).ended).stderr).toMatch(/was not written by this machine.*import it/);
-    expect(await readFile(data(`${id}.db`))).toEqual(original);
-    await rm(data(`${id}.db`));
+    expect(await readFile(data(id, 'state.db'))).toEqual(original);
+    await rm(data(id, 'state.db'));
   }
   for (const id of ids) start(id);
   await book('A2', ids);
@@ -178,7 +199,7 @@ it('an existing database is imported, and is refused without the import', async 
 });
 
 it('a backup is restored, and one server recovers from the loss of the other two', async () => {
-  const { cwd, data, peers, run, start, book, list, moveAway } = await createSite();
+  const { cwd, data, peers, run, followGuide, start, book, list } = await createSite();
   const seatsAt = async (id: string) => (await list(id)).map(({ seat }) => seat);
   const kill = (servers: readonly Subprocess[]) => Promise.all(servers.map((server) => server.stop()));
 
@@ -195,9 +216,9 @@ it('a backup is restored, and one server recovers from the loss of the other two
   await kill(original);
 
   await run('restore', join('backups', backup), ...ids).result();
-  for (const id of ids) {
-    await moveAway(id);
-    await rename(data(id), data('saved', id));
+  await followGuide('n1-before-restore');
+  for (const id of ['n2', 'n3']) {
+    await rename(data(id), join(cwd, `${id}-before-restore`));
     await rename(join(cwd, 'restored', id), data(id));
   }
   const restored = ids.map((id) => start(id));
@@ -205,46 +226,138 @@ it('a backup is restored, and one server recovers from the loss of the other two
   for (const id of ids) expect(await seatsAt(id)).toEqual(['A1', 'A2']);
   await kill(restored);
 
-  await moveAway('n1');
-  await run('recover', 'n1').result();
+  await followGuide('n1-before-recovery');
+  expect(await readdir(join(cwd, 'n1-before-recovery', 'n1'))).toContain('state.db');
   const members = ['n1', 'n4', 'n5'];
   for (const id of members) start(id, peers(members));
   await book('A3', members);
   for (const id of members) expect(await seatsAt(id)).toEqual(['A1', 'A2', 'A3']);
 }, 120_000);
 
-it('the machine rolls back a wrong transaction, and refuses what could make the nodes differ', async () => {
-  const { SqliteMachine } = await import(example('machine'));
-  const file = join(await temporaryDirectory('sqlite'), 'n1.db');
-  const machine = new SqliteMachine(file);
-  const apply = (id: string, ...statements: unknown[][]) => {
-    machine.apply(1, Buffer.from(JSON.stringify({ id, statements })));
-    return machine.resultOf(id);
-  };
-  const create = ['CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, at DEFAULT CURRENT_TIMESTAMP)'];
-  const insert = ['INSERT INTO t (at) VALUES (?) RETURNING id', 'noon'];
+it('a migration drops a table only in a rebuild, which keeps the rows that refer to it', async () => {
+  const { addMigrations, start, rowsOf } = await createSite();
+  const tables = [
+    'CREATE TABLE shows (id INTEGER PRIMARY KEY, title TEXT)',
+    'CREATE TABLE tickets (seat TEXT, show INTEGER REFERENCES shows ON DELETE CASCADE)',
+    "INSERT INTO shows VALUES (1, 'Matinee')",
+    "INSERT INTO tickets VALUES ('A1', 1)",
+  ];
+  const [shown = ''] = /rebuild: \[\n[^\]]*/.exec(guide) ?? [];
+  const rebuild = shown.match(/(?<=^ +').*(?=',$)/gm);
+  await addMigrations(tables, rebuild);
+  expect((await start('n1', []).ended).stderr).toMatch(/only a rebuild may use DROP TABLE.*rebuild: \[/);
+
+  await addMigrations(
+    tables,
+    { rebuild },
+    [],
+    "INSERT INTO tickets SELECT 'A2', id FROM shows WHERE title = 'MATINEE'",
+  );
   for (const _start of [1, 2]) {
-    expect(machine.keptState.isEmpty()).toBe(true);
-    expect(apply('a', create, insert)).toEqual({ rows: [{ id: 1 }] });
-    expect(apply('a', insert)).toEqual({ rows: [{ id: 1 }] });
-    expect(machine.keptState.isEmpty()).toBe(false);
-    machine.keptState.clear();
+    const server = start('n1', []);
+    await server.printed('serves');
+    await server.stop();
+    expect(rowsOf('n1', 'tickets')).toEqual([
+      ['A1', 1],
+      ['A2', 1],
+    ]);
   }
-  apply('a', create, insert);
-  for (const [wrong, error] of [
-    [['INSERT INTO t DEFAULT VALUES'], /current_timestamp\(\) can differ/],
-    [['INSERT INTO t (at) VALUES (random())'], /random\(\) can differ/],
-    [["SELECT datetime('now')"], /datetime\(\) can differ/],
-    [['INSERT INTO t VALUES (1, 1)'], /UNIQUE/],
-    [['INSERT INTO'], /incomplete/],
-    [['SELECT ?, ?', 1, {}], /cannot be bound/],
-  ] as const)
-    expect(apply(String(wrong), insert, [...wrong]).error).toMatch(error);
-  expect(machine.query('SELECT id FROM t')).toEqual([{ id: 1 }]);
-  expect(() => machine.query('DELETE FROM t')).toThrow(/readonly/);
-  expect(() => new SqliteMachine(file)).toThrow(/locked/);
-  // The limit has the effect of a full disk.
-  machine.query('PRAGMA max_page_count = 10');
-  expect(() => apply('full', ['INSERT INTO t (at) VALUES (zeroblob(1000000))'])).toThrow(/full/);
-  machine.close();
+});
+
+it("the directory of a trial run does not replace another directory's database", async () => {
+  const { data, start, book, list, rowsOf } = await createSite();
+  for (const seat of ['trial', 'A1']) {
+    const server = start('n1', []);
+    await book(seat, ['n1']);
+    await server.stop();
+    await rename(data('n1'), data(seat));
+  }
+  await rename(data('trial'), data('n1'));
+  start('n1', []);
+  expect(await list('n1')).toMatchObject([{ seat: 'trial' }]);
+  expect(rowsOf('A1', 'bookings')).toEqual([[1, 'A1', 'Ann', expect.any(String)]]);
+});
+
+/**
+ * The migrations with which the server of commit 8878bcfb wrote the fixture. Its machine had no setting `rules`, and its
+ * file was beside the directory. The server booked A1 and A2, wrote a backup, booked A3, and was killed.
+ */
+const migrationsWithoutRules = [
+  'CREATE TABLE shows (id INTEGER PRIMARY KEY, title TEXT)',
+  "INSERT INTO shows VALUES (1, 'Matinee'), (2, 'Gala')",
+  'CREATE TABLE next_shows (id INTEGER PRIMARY KEY, title TEXT COLLATE NOCASE)',
+  'INSERT INTO next_shows SELECT * FROM shows',
+  'DROP TABLE shows',
+  'ALTER TABLE next_shows RENAME TO shows',
+  "INSERT INTO shows VALUES (3, 'Late'); -- a comment",
+];
+const showsWithoutRules = [
+  [1, 'Matinee'],
+  [2, 'Gala'],
+  [3, 'Late'],
+];
+
+async function createSiteWithoutRules() {
+  const site = await createSite();
+  const packed = await readFile(new URL('golden/sqlite-without-rules.json.gz', import.meta.url));
+  const files: Record<string, string> = JSON.parse(gunzipSync(packed).toString()).files;
+  for (const [name, content] of Object.entries(files)) {
+    await mkdir(dirname(join(site.cwd, name)), { recursive: true });
+    await writeFile(join(site.cwd, name), content, 'base64');
+  }
+  await site.addMigrations(...migrationsWithoutRules);
+  return { ...site, files };
+}
+
+it('a directory that was written under other rules is refused, and its file is imported whole', async () => {
+  const { cwd, data, files, run, start, book, list, rowsOf } = await createSiteWithoutRules();
+  expect(await start('n1', []).ended).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('IDENTITY_MISMATCH'),
+  });
+  for (const name of ['n1.db', 'n1.db-wal'])
+    expect(await readFile(data(name), 'base64')).toBe(files[`data/sqlite/${name}`]);
+
+  await rename(data(), join(cwd, 'before-import'));
+  await run('import', 'before-import/n1.db').result();
+  const servers = ids.map((id) => start(id));
+  expect(await book('A3', ids)).toEqual({
+    number: 3,
+    seat: 'A3',
+    guest: 'Ann',
+    at: '2027-01-09T19:47:13.437Z',
+  });
+  await book('A4', ids);
+  for (const id of ids) expect((await list(id)).map(({ seat }) => seat)).toEqual(['A1', 'A2', 'A3', 'A4']);
+  await Promise.all(servers.map((server) => server.stop()));
+  for (const id of ids) expect(rowsOf(id, 'shows')).toEqual(showsWithoutRules);
+});
+
+it('a backup that was written under other rules is restored', async () => {
+  const { files, run, followGuide, start, list, rowsOf } = await createSiteWithoutRules();
+  await run('restore', Object.keys(files).find((name) => name.endsWith('.backup')) ?? '', 'n1').result();
+  await followGuide('n1-before-restore');
+  const server = start('n1', []);
+  expect((await list('n1')).map(({ seat }) => seat)).toEqual(['A1', 'A2']);
+  await server.stop();
+  expect(rowsOf('n1', 'shows')).toEqual(showsWithoutRules);
+});
+
+it('resultsMax is changed by an import, also after a kill of a server that had fallen behind', async () => {
+  const { cwd, data, run, start, book, list } = await createSite();
+  const behind = start('n1');
+  const servers = [behind, start('n2'), start('n3')];
+  await behind.printed('serves');
+  await behind.stop();
+  const booking = await book('A1', ['n2', 'n3']);
+  behind.start();
+  await list('n1');
+  await Promise.all(servers.map((server) => server.stop()));
+
+  await rename(data(), join(cwd, 'before-import'));
+  const source = await readFile(example('machine'), 'utf8');
+  await writeFile(join(cwd, 'sqlite-machine.js'), source.replace('100_000', '200_000'));
+  await run('import', 'before-import/n1/state.db', 'n1').result();
+  start('n1', []);
+  expect(await list('n1')).toEqual([booking]);
 });
