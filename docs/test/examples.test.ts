@@ -33,6 +33,10 @@ it('in the guide to machines, a booking logs once, and an error keeps its name',
   expect(output).toBe('2000-01-01T00:00:00.000Z book: A1 is booked\nbooked\ntaken\nInvalidSeat\n');
 });
 
+it('in the guide to machines, an auction closes at its deadline', async () => {
+  expect(await runExample('deadline.js')).toBe('accepted\ntoo late true\n');
+});
+
 it('a machine and keys keep an instant, a date and a zoned time', async () => {
   expect(await runExample('times.ts')).toBe(
     '2000-01-01T00:00:00Z 5 2030-03-04T09:00:00+01:00[Europe/Berlin]\n2030-03-04T08:00:00Z\n9\n',

@@ -162,7 +162,15 @@ play(first).commands.remind('2030-01-01T09:00:00Z');
 await simulate(first, { commands: { remind: () => '2030-01-01T09:00:00Z', stop: () => undefined } });
 // @ts-expect-error
 firstNode.commands.remind(5);
-play(machine({ initial: {}, previous: first, commands: { ...first.commands } })).commands.remind(5);
+const spread = play(machine({ initial: {}, previous: first, commands: { ...first.commands } }));
+spread.commands.remind('2030-01-01T09:00:00Z');
+// @ts-expect-error
+spread.commands.remind(5);
+const replaced = play(machine({ initial: {}, schemas: { remind: z.number() }, commands: { ...first.commands } }));
+replaced.commands.remind(5);
+replaced.commands.count();
+// @ts-expect-error
+replaced.commands.remind('2030-01-01T09:00:00Z');
 // @ts-expect-error
 machine({ initial: {}, schemas: { a: z.number(), b: z.number() }, commands: { a: (state, n: number) => n } });
 // @ts-expect-error

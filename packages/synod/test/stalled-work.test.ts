@@ -91,6 +91,7 @@ it('names each operation of a machine that fails at every call', async () => {
     events: () => first(node.events(({ orders }) => orders, { from: 7 })),
     backup: () => node.backup('', wrong),
     transferLeadership: () => node.transferLeadership('n9'),
+    resetNow: () => node.resetNow(wrong),
     status: () => node.status(wrong),
     mayStop: () => node.mayStop('n9'),
     metrics: () => node.metrics(wrong),

@@ -15,8 +15,13 @@ export function manualCluster(engine: EngineKind, founders: readonly string[], e
   const network = new MemoryNetwork();
   const storages = new Map<string, MemoryNodeStorage>();
   const space = { isFull: false, reserveLeft: 1, retry: () => Promise.resolve() };
+  const clockErrors = new Map<string, number>();
   return {
     clock,
+    /** By how many milliseconds the system clock of each node is ahead. Default 0. */
+    clockErrors,
+    /** Returns the right time of day. */
+    timeOfDay: () => 1e12 + clock.now(),
     network,
     /** State of all disks. */
     space,
@@ -31,7 +36,7 @@ export function manualCluster(engine: EngineKind, founders: readonly string[], e
       const node = new MachineNode({
         machine,
         monitoring,
-        timeOfDay: () => 1e12 + clock.now(),
+        timeOfDay: () => 1e12 + clock.now() + (clockErrors.get(id) ?? 0),
         node: {
           id,
           founders,
