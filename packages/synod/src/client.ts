@@ -13,3 +13,4 @@ export {
   type OutputOf,
 } from './web/create-client.js';
 export type { Api } from './web/protocol.js';
+export type { View, ViewSnapshot } from './web/view-stores.js';

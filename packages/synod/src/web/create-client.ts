@@ -6,6 +6,7 @@ import {
   type ClientEvent,
   createWebSocketClient,
   typedCalls,
+  type Update,
   type WebSocketClient,
   type WebSocketClientOptions,
 } from '@synod/transport-ws/client';
@@ -13,6 +14,7 @@ import { ClientState } from './client-state.js';
 import { type CommandOptions, CommandQueue, repeatMs } from './command-queue.js';
 import { copyInput } from './copy-input.js';
 import { type Api, methodOf, sessionMethod } from './protocol.js';
+import { type View, ViewStores } from './view-stores.js';
 
 /** Options of {@link createClient}: those of a WebSocket client, except that it always reconnects. */
 export interface ClientOptions extends WebSocketClientOptions {
@@ -36,7 +38,11 @@ export type InputOf<Entry> = Entry extends [infer Sent, unknown]
 export type OutputOf<Entry> = Entry extends [unknown, infer Output] ? Output : never;
 
 /** A client of a server that `expose` has created. */
-export interface Client<Server extends Api, Commands = NonNullable<Server['~types']>['commands']> {
+export interface Client<
+  Server extends Api,
+  Commands = NonNullable<Server['~types']>['commands'],
+  Views = NonNullable<Server['~types']>['views'],
+> {
   /**
    * Calls a command, after the client's earlier calls have ended. It is repeated through reconnections, failovers and
    * deploys, and takes effect at most once. If it resolves, it has taken effect.
@@ -48,6 +54,20 @@ export interface Client<Server extends Api, Commands = NonNullable<Server['~type
     name: Name,
     ...rest: [...InputOf<Commands[Name]>, options?: CommandOptions]
   ): Promise<OutputOf<Commands[Name]>>;
+  /**
+   * Returns the store of a view. It follows the view while it has a listener, also through reconnections. Equal inputs of
+   * plain data give the same store, so a component may call this method each time it renders.
+   *
+   * @example
+   * ```ts
+   * const { subscribe, get } = client.view('auction', id);
+   * const { status, value } = useSyncExternalStore(subscribe, get);
+   * ```
+   */
+  view<Name extends keyof Views & string>(
+    name: Name,
+    ...input: InputOf<Views[Name]>
+  ): View<OutputOf<Views[Name]>>;
   /** The underlying client, for its `id` and for further `typedCalls`. */
   readonly socket: WebSocketClient;
   /** Refuses further calls, waits until the earlier ones have ended, and closes the connection for good. */
@@ -76,6 +96,7 @@ const clock: Clock = {
  * import type { api } from './server.ts';
  *
  * const client = createClient<typeof api>({ url: '/api' });
+ * client.view('top').subscribe(({ value }) => console.log(value));
  * await client.call('bid', 100);
  * ```
  */
@@ -93,6 +114,13 @@ export function createClient<Server extends Api>(options: ClientOptions): Client
     send: (name, request, signal) =>
       send(methodOf('command', name), request, { signal, timeoutMs: repeatMs }),
   });
+  const { follow } =
+    typedCalls<Record<string, (input: unknown) => AsyncIterable<Update<Uint8Array>>>>(socket);
+  const views = new ViewStores({
+    ended: state.ended,
+    clock,
+    follow: (name, input, signal) => follow(methodOf('view', name), input, { signal }),
+  });
   async function close(): Promise<void> {
     await commands.close();
     state.end('CLOSED', 'the client is closed');
@@ -101,6 +129,8 @@ export function createClient<Server extends Api>(options: ClientOptions): Client
   const client = {
     call: async (name: string, input?: unknown, limits?: CommandOptions) =>
       await commands.call(parseString(name, 'the name of the command'), copyInput(input), limits),
+    view: (name: string, input?: unknown) =>
+      views.get(parseString(name, 'the name of the view'), copyInput(input)),
     socket,
     close,
     [Symbol.asyncDispose]: close,

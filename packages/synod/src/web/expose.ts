@@ -10,11 +10,13 @@ import {
   type WebSocketServerOptions,
 } from '@synod/transport-ws';
 import type { CallArguments } from '../machine/machine.js';
+import type { NotPlain, PlainDataOnly } from '../machine/plain-types.js';
 import type { Exposable } from '../node/exposable.js';
 import type { Node } from '../node/node.js';
 import { callTimeoutMs } from '../options.js';
 import { Availability } from './availability.js';
 import { type CommandDefinition, ExposedCommands } from './exposed-commands.js';
+import { type AnyViewDefinition, exposeView, type ViewDefinition } from './exposed-views.js';
 import type { Api } from './protocol.js';
 
 /** Options of {@link expose}. All but `staleMs` are those of a WebSocket server. */
@@ -47,7 +49,37 @@ export interface Exposed<State, Commands, Old, User extends ClientIdentity, Call
   command<Name extends keyof Commands & string, Sent, Input>(
     name: Name,
     definition: CommandDefinition<Sent, Input, User, CallArguments<Commands[Name]>[0]>,
-  ): Exposed<State, Commands, Old, User, Calls & Record<Name, [Sent, ResultOfCommand<Commands[Name]>]>, Views>;
+  ): Exposed<
+    State,
+    Commands,
+    Old,
+    User,
+    Calls & Record<Name, [Sent, ResultOfCommand<Commands[Name]>]>,
+    Views
+  >;
+  /**
+   * Lets clients follow a function of the state. Its first value is linearizable, and it never goes back. `allow` decides
+   * for each viewer and each change who sees it.
+   *
+   * @returns This server, with a type that includes the view.
+   * @throws InvalidArgumentError when the name is taken, or the definition is invalid.
+   *
+   * @example
+   * ```ts
+   * api.view('room', {
+   *   input: z.string(),
+   *   allow: (state, id, user) => state.rooms.get(id)?.members.has(user.id) === true,
+   *   select: (state, id) => state.rooms.get(id)?.messages.slice(-50),
+   * });
+   * ```
+   */
+  view<Name extends string, Sent, Input, Value, Args = Input>(
+    this: PlainDataOnly<
+      NotPlain<'the arguments of the view', Args> | NotPlain<'the value of the view', Value>
+    >,
+    name: Name,
+    definition: ViewDefinition<State, Old, User, Sent, Input, Args, Value>,
+  ): Exposed<State, Commands, Old, User, Calls, Views & Record<Name, [Sent, Value]>>;
   /** The underlying server, for `address`, `disconnect` and further `typedCalls`. */
   readonly server: WebSocketServer<User>;
   /**
@@ -82,7 +114,8 @@ const optionNames = [
  * @example
  * ```ts
  * export const api = expose(node, { listen: { server, path: '/api' }, origins, authenticate })
- *   .command('bid', { input: z.int(), args: (amount, user) => ({ amount, user: user.id }) });
+ *   .command('bid', { input: z.int(), args: (amount, user) => ({ amount, user: user.id }) })
+ *   .view('top', { input: z.void(), allow: () => true, select: (state) => state.top });
  * await api.start();
  * ```
  */
@@ -111,6 +144,10 @@ export function expose<State, Commands, Old, User extends ClientIdentity>(
     server,
     command(name: string, definition: Parameters<ExposedCommands['add']>[1]) {
       commands.add(name, definition);
+      return exposed;
+    },
+    view(name: string, definition: AnyViewDefinition) {
+      exposeView(internals.views(), server, name, definition);
       return exposed;
     },
     async start() {

@@ -1,0 +1,97 @@
+/** The typed streams of exposed views. They check what a client sends, and pass it to the node's `Views`. */
+import { CallRefusedError, isSynodError } from '@synod/core';
+import { parseFunction, parseKnown, parseString } from '@synod/core/toolkit';
+import {
+  type ClientCall,
+  type InputLimits,
+  type Schema,
+  typedCalls,
+  type WebSocketServer,
+  withSchema,
+} from '@synod/transport-ws';
+import { parsePrevious } from '../options.js';
+import { methodOf } from './protocol.js';
+import type { DeclaredView } from './viewer.js';
+import type { Views } from './views.js';
+
+/**
+ * What clients can see of the state. `allow`, `select` and `previous` are synchronous, and run again when a part of the
+ * state that they have read changes. Nothing else makes them run, so they must not depend on a variable or a clock.
+ */
+export interface ViewDefinition<State, Old, User, Sent, Input, Args, Value> extends InputLimits {
+  /** Validates what the client sends. Any Standard Schema, such as one of Zod, Valibot or ArkType. */
+  readonly input: Schema<Input, Sent>;
+  /**
+   * Returns the arguments of the other functions, as plain data. Add the user's id if the value depends on it. It runs
+   * when a view begins and after each reconnection. If it throws a `CallRefusedError`, the view fails. Default: the input.
+   */
+  readonly args?: ((input: Input, user: User) => Args | Promise<Args>) | undefined;
+  /**
+   * Returns whether a user may see the view. While it returns `false`, the user gets only the code `FORBIDDEN`, or the
+   * `CallRefusedError` that it throws. It also guards `previous`. Required: a public view has `allow: () => true`.
+   */
+  readonly allow: (state: State, args: NoInfer<Args>, user: User) => boolean;
+  /**
+   * Returns the value, as plain data. All viewers with equal arguments share each run. While it throws a
+   * `CallRefusedError`, they get that instead of a value. Of any other error they learn only a code.
+   */
+  readonly select: (state: State, args: NoInfer<Args>) => Value;
+  /**
+   * A function for each earlier version of the machine, as in `{ 1: (old, args) => … }`. It runs instead of `select`
+   * while that version is active. Default: the view is `stale` with `MIGRATING` if it reads a key that a migration changes.
+   */
+  readonly previous?: Readonly<Record<number, (old: Old, args: NoInfer<Args>) => NoInfer<Value>>> | undefined;
+}
+
+/** A definition whose types are not known. */
+export type AnyViewDefinition = ViewDefinition<never, never, unknown, unknown, unknown, unknown, unknown>;
+
+/**
+ * Offers a view on a server.
+ *
+ * @throws InvalidArgumentError when the name is taken, or the definition is invalid.
+ */
+export function exposeView(
+  views: Views,
+  server: WebSocketServer,
+  name: string,
+  definition: AnyViewDefinition,
+): void {
+  const subject = `the view ${parseString(name, 'the name of the view')}`;
+  parseKnown(definition, `the definition of ${subject}`, [
+    'input',
+    'args',
+    'allow',
+    'select',
+    'previous',
+    'membersMax',
+    'bytes',
+  ]);
+  const { input: schema, args = (input: unknown) => input, membersMax, bytes } = definition;
+  parseFunction(args, `args of ${subject}`);
+  const view: DeclaredView = {
+    name,
+    allow: parseFunction(definition.allow, `allow of ${subject}, which says who may see it,`),
+    select: parseFunction(definition.select, `select of ${subject}`),
+    previous: parsePrevious(definition.previous),
+  };
+  // The schema runs inside the stream, so that a view whose inputs are all refused is counted as failing.
+  const validate = withSchema(schema, (value) => ({ value }), { membersMax, bytes });
+  async function prepare(sent: unknown, call: ClientCall): Promise<unknown> {
+    try {
+      const { value } = await validate(sent, call).catch(refuseInput);
+      return await args(value, call.identity);
+    } catch (error) {
+      views.failed(view, error);
+      throw error;
+    }
+  }
+  const follow = async (sent: unknown, call: ClientCall) =>
+    views.follow(view, await prepare(sent, call), call.identity, call.signal);
+  typedCalls(server, { [methodOf('view', name)]: follow });
+}
+
+/** The issues of an input are for the client. An exception of the schema, which is the error's cause, is not. */
+function refuseInput(error: unknown): never {
+  throw isSynodError(error) && error.cause === undefined ? new CallRefusedError(error) : error;
+}
