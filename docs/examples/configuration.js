@@ -29,6 +29,14 @@ const { succeeded, revision } = await client.txn({
 console.log('renamed:', succeeded);
 // #endregion update
 
+// #region defaults
+const flag = z.object({ isOn: z.boolean(), percent: z.number().default(100) });
+const flags = client.keys('flags/', flag, { isDeterministic: true });
+await flags.put('dark', { isOn: true });
+const dark = await flags.get('dark');
+console.log('percent:', dark.value.percent);
+// #endregion defaults
+
 // #region react
 for await (const current of mirror) {
   console.log('now:', Object.fromEntries(current));

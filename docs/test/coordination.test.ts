@@ -174,7 +174,7 @@ describe.concurrent('the guide', () => {
 
   it('"Configuration" validates, mirrors, changes and watches settings', async () => {
     const output = await start(await localized('configuration')).result();
-    expect(output).toMatch(/^refused: INVALID_VALUE\nsearch: 60 upload: 10\nrenamed: true\n/);
+    expect(output).toMatch(/^refused: INVALID_VALUE\nsearch: 60 upload: 10\nrenamed: true\npercent: 100\n/);
     expect(output).toMatch(
       /\nnow: \{ upload: \{ perMinute: 10 \}, find: \{ perMinute: 120 \} \}\nput find, delete search\n$/,
     );

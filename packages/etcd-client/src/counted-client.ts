@@ -19,8 +19,8 @@ export function createCountedClient(
   const connection = new Connection([{ ...channel, monitor }], options);
   const client = clientOf(connection);
   const counter = new Counter(connection, monitor);
-  const keys = (prefix: string, format?: 'json') =>
-    counter.call('client.keys', prefix, () => countedKeys(client.keys(prefix, format), prefix, counter));
+  const keys = (...given: Parameters<Client['keys']>) =>
+    counter.call('client.keys', given[0], () => countedKeys(client.keys(...given), given[0], counter));
   const control =
     <Result>(operation: string, call: (name: string, options?: never) => Result) =>
     (name: string, options?: object) =>

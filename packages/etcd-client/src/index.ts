@@ -21,6 +21,7 @@ export { EtcdError, type EtcdErrorCode } from './errors.js';
 export type { JobOptions, Ownership } from './jobs/job.js';
 export type * from './jobs/schedule-types.js';
 export type { Share } from './jobs/share.js';
+export type { KeysOptions } from './keys/formats.js';
 export type * from './keys/json-types.js';
 export type {
   Change,
@@ -34,6 +35,7 @@ export type {
   WriteOptions,
 } from './keys/keys.js';
 export type { Mirror, MirrorOptions } from './keys/mirror.js';
+export type * from './keys/schema-types.js';
 export type { Condition, Transaction, TransactionResult, Write } from './keys/transaction.js';
 export type { Leader, LeadOptions } from './recipes/election.js';
 export type { Lock, LockOptions } from './recipes/lock.js';

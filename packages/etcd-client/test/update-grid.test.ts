@@ -51,6 +51,7 @@ const strip = (fields: z.ZodRawShape = row) =>
 const rowsBy = (convert: (rows: Row[]) => Row[]) =>
   strip().extend({ rows: z.array(z.object(row)).transform(convert) });
 const looseRows = z.array(z.looseObject(row));
+const tagged = strip({ ...row, tag: z.string().default('none') });
 const withId = strip({ id: z.number().optional(), ...row });
 
 const schemas: [string, z.ZodType, object, convertsRows?: true][] = [
@@ -65,7 +66,8 @@ const schemas: [string, z.ZodType, object, convertsRows?: true][] = [
   ['rows with ids', withId, eachRow((each, id) => ({ id, ...each }))(base)],
   ['rows with equal ids', withId, eachRow((each, at) => ({ id: at % 2, ...each }))(base)],
   ['another order of fields', strip({ n: row.n, state: row.state, name: row.name }), base],
-  ['defaults', strip({ ...row, tag: z.string().default('none') }), base],
+  ['defaults', tagged, without('secret', base)],
+  ['defaults beside unknown fields', tagged, base, true],
   [
     'a converted field',
     strip().extend({ wait: z.number().transform((s) => 1000 * s) }),
@@ -127,9 +129,9 @@ const updatesOfRows: typeof updatesOfOthers = {
 
 describe.each(schemas)('%s', (_, schema, stored, convertsRows = undefined) => {
   it.each(Object.entries({ ...updatesOfOthers, ...updatesOfRows }))('%s', async (name, change) => {
-    const updating = updated(schema, stored, change);
+    const updating = updated(schema, stored, change, { isDeterministic: true });
     if (convertsRows && name in updatesOfRows)
-      await expect(updating).rejects.toThrow('the field "rows" holds data');
+      await expect(updating).rejects.toThrow('the field "rows" is not read as it is stored');
     else expect(without('tag', await updating)).toEqual(change(structuredClone(stored) as Value));
   });
 });

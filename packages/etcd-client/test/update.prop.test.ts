@@ -59,11 +59,16 @@ test('changed fields are stored as returned, the others stay, and only a convert
       fc.array(step, { minLength: 1, maxLength: 3 }),
       async (stored, steps) => {
         let [given, result]: [Fields, Fields] = [{}, {}];
-        const outcome = await updated<Fields>(schema, stored, (old) => {
-          given = structuredClone(old);
-          result = steps.reduce(apply, old);
-          return result;
-        }).catch((error: unknown) => error);
+        const outcome = await updated<Fields>(
+          schema,
+          stored,
+          (old) => {
+            given = structuredClone(old);
+            result = steps.reduce(apply, old);
+            return result;
+          },
+          { isDeterministic: true },
+        ).catch((error: unknown) => error);
 
         const output = readOf(stored);
         expect(Object.keys(given).sort()).toEqual(Object.keys(output).sort());
@@ -82,9 +87,8 @@ test('changed fields are stored as returned, the others stay, and only a convert
           expect(convertsResult || convertsStored).toBe(true);
           return;
         }
-        expect(convertsResult).toBe(false);
+        expect(convertsResult || convertsStored).toBe(false);
         const meant = {
-          mode: 'plain',
           ...stored,
           ...Object.fromEntries(changed.map((field) => [field, own(result, field)])),
         };

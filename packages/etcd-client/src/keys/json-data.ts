@@ -4,7 +4,7 @@ import { InvalidArgumentError } from '@synod/core';
 import { describeThrown, describeValue } from '@synod/core/toolkit';
 
 /** Stands for a part of a schema's output that JSON cannot represent. */
-export const notJson = '\0not JSON';
+const notJson = '\0not JSON';
 const depthMax = 100;
 
 /**

@@ -1,174 +1,152 @@
 /**
- * The rule of `update` for JSON values. Its function gets the schema's output, with the stored fields that the schema
- * omits from nested objects, so that copies carry them. Each top-level field that the function changes is stored as
- * returned, and the others stay as stored. Any other value than an object counts as one field without a name.
+ * The rule of `update` for JSON values. Its function gets the schema's output, but its result is stored as the schema's
+ * input. So it may change a top-level field only if the schema converts neither the stored value nor the new one. The
+ * other fields stay as stored. Any other value than an object counts as one field without a name.
  */
+import { InvalidArgumentError } from '@synod/core';
+import { describeValue } from '@synod/core/toolkit';
 import { mutableCopy } from './frozen-copy.js';
 import { describeAsJson, isPlainObject, toJsonText } from './json-data.js';
-import {
-  contains,
-  type Fields,
-  isEqual,
-  isFields,
-  parseExactly,
-  partOf,
-  type Tree,
-  withFields,
-} from './json-tree.js';
-import { normalForm } from './normal-form.js';
-import { demandReadBack, demandSeen, type Reading, type Update } from './update-checks.js';
-
-/** Returns the schema's output for a JSON text, or `undefined` if the schema refuses the text. */
-export type Validate = (text: string) => Promise<{ readonly value: unknown } | undefined>;
+import { agrees, contains, fieldOf, isEqual, isFields, parseExactly } from './json-tree.js';
 
 /** An update of a stored value. */
 export interface JsonUpdate {
   /** What the update's function gets. It may change this in place. */
   readonly old: unknown;
   /**
-   * Returns the text to store for the function's result. That text can be invalid for the schema.
+   * Combines the function's result with the stored value.
    *
    * @throws InvalidArgumentError when the result is not JSON data, or changes a field that is not read as it is stored.
    */
-  textFor(result: unknown): Promise<string>;
+  merge(result: unknown): Merged;
+}
+
+/** The new value of an update. */
+interface Merged {
+  /** The text to store. */
+  readonly text: string;
+  /** Takes the schema's output for `text`, and throws unless it has the changed fields as they were returned. */
+  demandReadBack(output: unknown): void;
+}
+
+/** A value as it is stored, as the function got it, and as the function returned it: all as JSON. */
+interface Versions<Form = unknown> {
+  readonly stored: Form;
+  readonly given: Form;
+  readonly result: Form;
 }
 
 /**
- * Prepares an update of a stored text.
+ * Prepares an update.
  *
+ * @param source - The stored text, or `undefined` if the key does not exist.
  * @param decoded - What `get` returns for that text.
- * @param validate - The schema, if there is one.
  */
-export async function beginUpdate(
-  source: string,
-  decoded: unknown,
-  validate?: Validate,
-): Promise<JsonUpdate> {
-  const outputText = describeAsJson(decoded);
+export function beginUpdate(source: string | undefined, decoded: unknown): JsonUpdate {
+  const stored = source ?? '{}';
+  const outputText = source === undefined ? stored : describeAsJson(decoded);
+  // In the usual case the function sees exactly what is stored, so there is nothing to merge.
+  const seesAll = stored === outputText;
   // The function may change a copy in place, but not a default or a fallback, which the schema uses for other keys too.
-  const plan = () => planUpdate(source, mutableCopy(decoded), outputText, validate);
-  if (source !== outputText) return await plan();
-  // In the usual case the function sees exactly what is stored, and its result is read exactly as it is returned.
+  const old = seesAll
+    ? decoded
+    : withUnlisted(mutableCopy(decoded), JSON.parse(outputText), JSON.parse(stored));
+  const given = seesAll ? stored : describeAsJson(old);
   return {
-    old: decoded,
-    async textFor(result) {
-      const text = toJsonText(result);
-      if (validate === undefined || describeAsJson((await validate(text))?.value) === text) return text;
-      return await (await plan()).textFor(result);
-    },
-  };
-}
-
-async function planUpdate(
-  source: string,
-  decoded: unknown,
-  outputText: string,
-  validate: Validate = async (text) => ({ value: JSON.parse(text) }),
-): Promise<JsonUpdate> {
-  const [storedTree, outputTree]: [Tree, Tree] = [parseExactly(source), JSON.parse(outputText)];
-  const isObject = isFields(storedTree) && isFields(outputTree);
-  const fieldsOf = <Value>(value: Value) => (isObject ? Object(value) : { '': value });
-  const textOf = (fields: Tree) => JSON.stringify(isObject ? fields : partOf(fields, ''));
-  const read = async (fields: Tree): Promise<Reading | undefined> => {
-    const valid = await validate(textOf(fields));
-    return (
-      valid && { values: fieldsOf(valid.value), fields: fieldsOf(JSON.parse(describeAsJson(valid.value))) }
-    );
-  };
-  const [stored, output]: [Fields, Fields] = [fieldsOf(storedTree), fieldsOf(outputTree)];
-  const { old, given } = await withUnknownFields(fieldsOf(decoded), fieldsOf(JSON.parse(source)), {
-    stored,
-    output,
-    read,
-  });
-  return {
-    old: isObject ? old : old[''],
-    async textFor(value) {
-      const text = toJsonText(value);
-      const tree = parseExactly(text);
-      if (isObject && !isFields(tree)) return text;
-      const result: Fields = fieldsOf(tree);
-      const names = Object.keys({ ...given, ...result });
-      const changed = names.filter((name) => !isEqual(partOf(given, name), partOf(result, name)));
-      return textOf(await merge({ stored, output, given, result, returned: fieldsOf(value), changed, read }));
+    old,
+    merge(value) {
+      const texts = { stored, given, result: toJsonText(value) };
+      const text = seesAll ? texts.result : JSON.stringify(merge(treesOf(texts, parseExactly)));
+      return {
+        text,
+        demandReadBack(output) {
+          const read = describeAsJson(output);
+          // A schema gets rounded numbers, so this comparison rounds them too.
+          if (read !== texts.result) demandReadBack(treesOf(texts, JSON.parse), JSON.parse(read));
+        },
+      };
     },
   };
 }
 
 /**
- * Returns what the function gets, as values and as JSON. A top-level field gets its unknown fields only if it then has
- * all that is stored, in the same places. That is not so if the schema has converted, sorted or filtered a part of it.
+ * Returns a schema's output with the stored fields that it omits from nested objects, so that copies carry them. A
+ * top-level field gets them only if the schema has done nothing else to it: otherwise they may be renamed or moved.
  */
-async function withUnknownFields(
-  decoded: Record<string, unknown>,
-  parsed: Record<string, unknown>,
-  { stored, output, read }: Pick<Update, 'stored' | 'output' | 'read'>,
-): Promise<{ old: Record<string, unknown>; given: Fields }> {
-  if (!isPlainObject(decoded)) return { old: decoded, given: output };
-  const partial = Object.keys(output).filter((name) => !contains(output[name], partOf(stored, name)));
-  const values = Object.fromEntries(partial.map((name) => [name, withOmitted(decoded[name], parsed[name])]));
-  const filled: Tree = JSON.parse(describeAsJson(values));
-  let names = partial.filter((name) => contains(partOf(filled, name), stored[name]));
-  // What looks like a default beside an unknown field can also come from sorting objects that have different fields.
-  if (names.some((name) => !contains(stored[name], output[name]))) {
-    const again = await read(withFields(stored, names, filled));
-    names = names.filter(
-      (name) => contains(stored[name], output[name]) || isEqual(partOf(again?.fields, name), output[name]),
-    );
-  }
-  if (names.length === 0) return { old: decoded, given: output };
-  const old = { ...decoded, ...Object.fromEntries(names.map((name) => [name, values[name]])) };
-  return { old, given: withFields(output, names, filled) };
+function withUnlisted(output: unknown, outputTree: unknown, stored: unknown): unknown {
+  const filled = (part: unknown, name?: string) =>
+    contains(fieldOf(stored, name), fieldOf(outputTree, name))
+      ? withMissing(part, fieldOf(stored, name))
+      : part;
+  if (!isFields(stored) || !isFields(outputTree)) return filled(output);
+  if (!isPlainObject(output)) return output;
+  return Object.fromEntries(Object.entries(output).map(([name, part]) => [name, filled(part, name)]));
 }
 
-/** Returns a schema's output with the fields that it has omitted from `stored`, at any depth. */
-function withOmitted(output: unknown, stored: unknown): unknown {
+/** Returns `output` with the fields that only `stored` has, at any depth. */
+function withMissing(output: unknown, stored: unknown): unknown {
   if (Array.isArray(output) && Array.isArray(stored))
-    return output.map((each, at) => withOmitted(each, stored[at]));
-  if (!isPlainObject(output) || !isPlainObject(stored)) return output;
-  const all = { ...output, ...stored, ...output };
-  for (const name of Object.keys(output))
-    if (typeof output[name] === 'object' && Object.hasOwn(stored, name))
-      all[name] = withOmitted(output[name], stored[name]);
+    return output.map((each, at) => withMissing(each, stored[at]));
+  if (!isPlainObject(output) || !isFields(stored)) return output;
+  const all = { ...output, ...stored };
+  for (const name of Object.keys(output)) all[name] = withMissing(output[name], fieldOf(stored, name));
   return all;
 }
 
-/** Returns the fields to store. */
-async function merge(update: Update): Promise<Tree> {
-  const { stored, result, changed, read } = update;
-  demandSeen(update);
-  const { merged, back } = await withNeededDefaults(withFields(stored, changed, result), update);
-  await demandReadBack(update, merged, back);
-  if (back === undefined) return merged;
-  const isChanged = new Set<string | number>(changed);
-  const readFields = async (fields: Tree) => (await read(fields))?.fields;
-  return await normalForm(merged, back.fields, readFields, (name) => isChanged.has(name));
+function treesOf({ stored, given, result }: Versions<string>, parse: (text: string) => unknown): Versions {
+  return { stored: parse(stored), given: parse(given), result: parse(result) };
 }
 
-/**
- * Also stores the fields that the function has passed on but that only the schema supplied, if the result is otherwise
- * not read as it was returned. So a generated id stays the one that the function has seen.
- */
-async function withNeededDefaults(
-  merged: Fields,
-  { stored, given, result, changed, read }: Update,
-): Promise<{ merged: Fields; back: Reading | undefined }> {
-  const back = await read(merged);
-  const isChanged = new Set(changed);
-  const supplied = Object.keys(result).filter((name) => {
-    const own = partOf(stored, name);
-    const shown = partOf(given, name);
-    return !isChanged.has(name) && !contains(own, shown) && contains(shown, own);
-  });
-  const misreadIn = (reading: Reading | undefined) =>
-    new Set(
-      Object.keys(result).filter((name) => !reading || !contains(result[name], partOf(reading.fields, name))),
-    );
-  const misread = supplied.length === 0 ? new Set() : misreadIn(back);
-  if (misread.size === 0) return { merged, back };
-  const completed = withFields(merged, supplied, result);
-  const again = await read(completed);
-  const remaining = misreadIn(again);
-  const isBetter = remaining.size < misread.size && remaining.isSubsetOf(misread);
-  return isBetter ? { merged: completed, back: again } : { merged, back };
+/** Returns the tree to store. Refuses a change that would replace stored data which the function has not seen. */
+function merge(versions: Versions): unknown {
+  const { stored, given, result } = versions;
+  if (isFields(stored) && isFields(given) && !isFields(result)) return result;
+  let merged = stored;
+  const fields: [string, unknown][] = [];
+  for (const name of changedFields(versions)) {
+    if (!contains(fieldOf(given, name), fieldOf(stored, name)))
+      throw refusal(
+        name,
+        'is not read as it is stored',
+        ", or as 'text' if JSON.parse rounds a number in it",
+      );
+    if (name === undefined) merged = result;
+    else fields.push([name, fieldOf(result, name)]);
+  }
+  // A removed field becomes `undefined`, which `JSON.stringify` leaves out.
+  return isFields(merged) ? { ...merged, ...Object.fromEntries(fields) } : merged;
+}
+
+function demandReadBack(versions: Versions, read: unknown): void {
+  const { stored, given, result } = versions;
+  const hasUnseen =
+    isFields(stored) && Object.keys(stored).some((name) => fieldOf(given, name) === undefined);
+  for (const name of changedFields(versions)) {
+    const [before, after] = [fieldOf(given, name), fieldOf(read, name)];
+    if (!agrees(fieldOf(result, name), after))
+      throw refusal(
+        name,
+        'would not be read as it was returned',
+        ', or, if the schema only trims a text or changes its case, do that in your function',
+      );
+    // The schema may read this field from a stored one with another name, which the update leaves as it is.
+    if (hasUnseen && fieldOf(stored, name) === undefined && before !== undefined && isEqual(before, after))
+      throw refusal(name, 'is not stored, and its change would have no effect', ', or return it unchanged');
+  }
+}
+
+/** Returns the names of the top-level fields that the function has changed. `undefined` stands for the whole value. */
+function changedFields({ stored, given, result }: Versions): (string | undefined)[] {
+  const names =
+    isFields(stored) && isFields(given) && isFields(result)
+      ? Object.keys({ ...given, ...result })
+      : [undefined];
+  return names.filter((name) => !isEqual(fieldOf(given, name), fieldOf(result, name)));
+}
+
+function refusal(name: string | undefined, reason: string, alternative: string): InvalidArgumentError {
+  const place = name === undefined ? 'the value' : `the field ${describeValue(name)}`;
+  return new InvalidArgumentError(
+    `update has written nothing, because ${place} ${reason}: update the stored form through client.keys(prefix) without a schema${alternative}`,
+  );
 }

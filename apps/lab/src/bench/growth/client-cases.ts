@@ -41,7 +41,7 @@ interface Line {
   readonly isDone?: boolean;
 }
 
-/** A schema that trims a text and adds a default in each row. */
+/** A schema that trims a text and has a default in each row. */
 const lines = {
   '~standard': {
     validate: (rows: unknown) => ({
@@ -71,7 +71,7 @@ export const clientCases: readonly GrowthCase[] = [
   }),
   onStore('put a row that a schema normalizes', 'rows in a value', 500, async (client, size) => {
     const keys = client.keys('lists/', lines);
-    const rows = numbered(size, (id) => ({ id, text: ' milk ' }));
+    const rows = numbered(size, (id) => ({ id, text: ' milk ', isDone: false }));
     return { run: () => keys.put('a', rows), items: size };
   }),
   onStore('put a mirrored key', 'keys', 2000, async (client, size) => {

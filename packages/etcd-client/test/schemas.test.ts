@@ -1,0 +1,107 @@
+/** With Zod, Valibot and ArkType, a write is right or refused, and the fix that a refusal names makes it right. */
+import { type } from 'arktype';
+import * as v from 'valibot';
+import { describe, expect, expectTypeOf, it } from 'vitest';
+import { z } from 'zod';
+import type { Client, KeysOptions, Schema } from '../src/index.js';
+import { declaring, type Program, programs, type Write, withoutSchema } from './schema-programs.js';
+import { type Format, read, updated, written } from './stored-values.js';
+
+function run({ before }: Program, write: Write, format: Format, options?: KeysOptions): Promise<unknown> {
+  return 'put' in write
+    ? written(format, write.put, options)
+    : updated(format, before, write.update, options);
+}
+
+async function expectRight(program: Program, schema: Format, write: Write, stored: unknown): Promise<void> {
+  expect(stored).toEqual('put' in write ? JSON.parse(JSON.stringify(write.put)) : program.stores);
+  expect(await read(schema, stored)).toEqual(program.reads);
+}
+
+const accepted = programs.filter(({ fixes }) => fixes === undefined);
+
+describe.for([
+  ['Zod', 0],
+  ['Valibot', 1],
+  ['ArkType', 2],
+] as const)('%s', ([, library]) => {
+  it.for(accepted)('$name is right', async (program) => {
+    const schema = program.schemas[library];
+    for (const isDeterministic of [false, true]) {
+      const stored = await run(program, program.write, schema, { isDeterministic });
+      await expectRight(program, schema, program.write, stored);
+    }
+  });
+
+  it.for(programs.filter(({ fixes }) => fixes))('$name is refused, and its fix works', async (program) => {
+    const schema = program.schemas[library];
+    for (const { advice, write = program.write } of program.fixes ?? []) {
+      await expect(run(program, program.write, schema)).rejects.toMatchObject({
+        code: 'INVALID_ARGUMENT',
+        message: expect.stringContaining(advice),
+      });
+      const format = advice === withoutSchema ? 'json' : schema;
+      const stored = await run(program, write, format, { isDeterministic: advice === declaring });
+      await expectRight(program, schema, write, stored);
+    }
+  });
+});
+
+it('at least half of the thirty programs run as they are', () => {
+  expect(programs).toHaveLength(30);
+  expect(accepted.length).toBeGreaterThanOrEqual(15);
+});
+
+it('a missing field does not compile, unless the schema is declared', () => {
+  const user = z.object({ name: z.string(), role: z.string().default('user'), note: z.string().optional() });
+  const complete = { name: 'ada', role: 'admin' };
+  const onlyCompiled = (client: Client) => {
+    const users = client.keys('', user);
+    expectTypeOf(users.put).toBeCallableWith('', complete);
+    expectTypeOf(client.keys('', user, { isDeterministic: true }).put).toBeCallableWith('', { name: 'ada' });
+    const valibot = client.keys('', v.object({ name: v.string(), role: v.optional(v.string(), 'user') }));
+    const arktype = client.keys('', type({ name: 'string', role: 'string = "user"' }));
+    const nested = client.keys('', z.object({ rows: z.array(user), byId: z.record(z.string(), user) }));
+    const dated = client.keys('', z.object({ at: z.coerce.date().default(() => new Date()) }));
+    const indexed = z.record(z.string(), z.number()).transform((all) => new Map(Object.entries(all)));
+    const either = z.union([
+      user.extend({ kind: z.literal('user') }),
+      z.object({ kind: z.literal('guest') }),
+    ]);
+    const generic = <Value>(schema: Schema<Value>, value: Value) => client.keys('', schema).put('', value);
+    return [
+      users.update('', (old = complete) => ({ ...old, name: 'bob' })),
+      valibot.put('', complete),
+      arktype.put('', complete),
+      nested.put('', { rows: [complete], byId: { a: complete } }),
+      dated.put('', { at: new Date() }),
+      client.keys('', indexed).put('', { a: 1 }),
+      client.keys('', either).put('', { kind: 'guest' }),
+      client.keys('', z.json()).put('', { a: [1] }),
+      generic(z.number(), 1),
+      // @ts-expect-error
+      users.put('', { name: 'ada' }),
+      // @ts-expect-error
+      users.putting('', { name: 'ada', role: undefined }),
+      // @ts-expect-error
+      users.update('', () => ({ name: 'ada' })),
+      // @ts-expect-error
+      client.keys('', user, { isDeterministic: false }).put('', { name: 'ada' }),
+      // @ts-expect-error
+      client.keys('', user.loose()).put('', { name: 'ada' }),
+      // @ts-expect-error
+      client.keys('', user.nullable()).put('', { name: 'ada' }),
+      // @ts-expect-error
+      valibot.put('', { name: 'ada' }),
+      // @ts-expect-error
+      arktype.put('', { name: 'ada' }),
+      // @ts-expect-error
+      nested.put('', { rows: [{ name: 'ada' }], byId: {} }),
+      // @ts-expect-error
+      nested.put('', { rows: [], byId: { a: { name: 'ada' } } }),
+      // @ts-expect-error
+      dated.put('', {}),
+    ];
+  };
+  expectTypeOf(onlyCompiled).toBeFunction();
+});
