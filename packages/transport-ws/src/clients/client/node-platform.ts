@@ -6,7 +6,6 @@ import type { CallbackEvent } from '../../sockets/events.js';
 import { isBun } from '../../sockets/is-bun.js';
 import { linkSocketOptions, nodeLinkPlatform, plainView } from '../link/node-link.js';
 import type { ClientPlatform } from './client-socket.js';
-import { reusedReads } from './reused-reads.js';
 
 /** Without `onEvent`, this many failures in a row cause a warning. */
 const silentFailuresMax = 5;
@@ -38,10 +37,8 @@ export const platform: ClientPlatform = {
   },
   hasHeaders: true,
   dial(url, { onOpen, onMessage, onBytes, onClose }, messageBytesMax, headers) {
-    const reads = reusedReads();
     const socket = new WebSocket(url, {
       ...linkSocketOptions(messageBytesMax),
-      ...reads.socketOptions,
       autoPong: true,
       lookup: sharedLookup,
       headers: { ...headers },
@@ -51,10 +48,7 @@ export const platform: ClientPlatform = {
     else socket.on('upgrade', (response) => socket.once('open', () => response.socket.on('data', count)));
     return socket
       .on('open', onOpen)
-      .on('message', (message: Buffer) => {
-        reads.onMessage();
-        onMessage(plainView(message));
-      })
+      .on('message', (message: Buffer) => onMessage(plainView(message)))
       .on('error', (error) => onClose(error.message || String(Reflect.get(error, 'code'))))
       .on('close', (code, reason) => onClose(String(reason), code));
   },
