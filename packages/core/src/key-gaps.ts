@@ -1,7 +1,7 @@
 /**
- * Estimates the memory that an object wastes on gaps between its integer keys. V8 keeps the values of small integer
- * keys in a backing array, so each copy of `{ 1000: 0 }` takes 12 kB. The constants come from V8's `JSObject`:
- * `kMaxGap`, `kMaxUncheckedFastElementsLength` and `NewElementsCapacity`.
+ * The memory that an object wastes on gaps between its integer keys. V8 keeps the values of small integer keys in a
+ * backing array, so an ordinary copy of `{ 1000: 0 }` takes 12 kB. The constants come from V8's `JSObject`: `kMaxGap`,
+ * `kMaxUncheckedFastElementsLength` and `NewElementsCapacity`.
  */
 
 /** A key this far beyond the end of the array makes V8 use a hash table instead. */
@@ -9,6 +9,8 @@ const gapSlotsMax = 1024;
 /** Beyond this length, V8 keeps the backing array only if enough of its slots are used. */
 const sparseSlotsMax = 5000;
 const slotBytes = 8;
+/** Once an object has had this key, V8 keeps its integer keys in a hash table for good. */
+const farKey = 2 ** 31;
 
 /**
  * Estimates the unused bytes in the backing array of an object's copy, not counting nested objects. For
@@ -31,6 +33,20 @@ export function gapBytesOf(names: readonly string[]): number {
     used++;
   }
   return slotBytes * (slots - used);
+}
+
+/** Returns the same as `{ ...record }`, but the copy takes no memory for the gaps between integer keys. */
+export function compactCopy<Fields extends object>(record: Fields): Fields {
+  if (!hasIntegerKey(record)) return { ...record };
+  const copy = { [farKey]: undefined, ...record };
+  if (!Object.prototype.propertyIsEnumerable.call(record, farKey)) Reflect.deleteProperty(copy, farKey);
+  return copy;
+}
+
+function hasIntegerKey(record: object): boolean {
+  // Integer keys come first.
+  for (const name in record) return indexOf(name) !== undefined;
+  return false;
 }
 
 function indexOf(name: string): number | undefined {

@@ -1,3 +1,4 @@
+import { getHeapStatistics } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { frozenCopy } from './frozen-copy.js';
@@ -41,4 +42,11 @@ it('copies cycles, deep nesting and the objects of another realm', () => {
 it('leaves bytes and instances of other classes as they are', () => {
   for (const value of [Buffer.from('a'), new URL('http://host/'), new (class extends Map {})()])
     expect(frozenCopy({ value }).value).toBe(value);
+});
+
+it('takes no 12 kB for each object with the key 1000', () => {
+  const rows: object[] = JSON.parse(`[${Array(10_000).fill('{"1000":0}')}]`);
+  const before = getHeapStatistics().used_heap_size;
+  const copy = frozenCopy(rows);
+  expect(getHeapStatistics().used_heap_size - before).toBeLessThan(4000 * copy.length);
 });

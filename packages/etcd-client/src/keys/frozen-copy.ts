@@ -1,5 +1,6 @@
 /** Protects values that many readers share. */
 import { isDate, isMap, isSet } from 'node:util/types';
+import { compactCopy } from '@synod/core/toolkit';
 import { isPlainObject } from './json-data.js';
 
 /** `Object.freeze` does not stop the methods that change a date, a map or a set, so these properties hide them. */
@@ -65,9 +66,9 @@ export function freezeParsed<Value>(value: Value): Value {
 /** The copy of a map or a set is still empty. */
 function shallowCopy(value: object): object | undefined {
   const prototype: object | null = Object.getPrototypeOf(value);
-  if (prototype === Object.prototype) return { ...value };
+  if (prototype === Object.prototype) return compactCopy(value);
   if (Array.isArray(value) && Array.isArray(prototype)) return [...value];
-  if (isPlainObject(value)) return Object.setPrototypeOf({ ...value }, prototype);
+  if (isPlainObject(value)) return Object.setPrototypeOf(compactCopy(value), prototype);
   const isSubclass = !isPlainObject(prototype);
   if (isSubclass) return undefined;
   if (isDate(value)) return new Date(value);
