@@ -183,7 +183,12 @@ function createVirtualNetwork(): Network {
     },
     follow: (topic, signal) =>
       follow(
-        { running: signal, id: () => 'ada', open: (cursor, left) => open(topic, cursor(), left) },
+        {
+          running: signal,
+          outage: () => undefined,
+          id: () => 'ada',
+          open: (cursor, left) => open(topic, cursor(), left),
+        },
         'view',
       ) as Updates,
     cut,

@@ -10,7 +10,7 @@ import {
   typedCalls,
   type Update,
 } from '../src/index.js';
-import { type Methods, startClient, startProxy, startServer } from './test-server.js';
+import { createClient, type Methods, startClient, startProxy, startServer } from './test-server.js';
 
 type View = (input: unknown, call: ClientCall) => AsyncIterable<Update>;
 
@@ -81,6 +81,49 @@ describe('a view goes offline and continues', () => {
     await take(updates);
     await server.close({ drainMs: 3_600_000 });
     expect(await take(updates)).toMatchObject([offline('DRAINING')]);
+  });
+});
+
+describe('a view that begins without a connection', () => {
+  /** The first attempt to connect ends as `attempt` does. Later ones wait for `recovery`. */
+  async function setUpLogin() {
+    const { server, url } = await startServer();
+    typedCalls(server, { view: snapshotAndSilence });
+    const [attempt, recovery] = [Promise.withResolvers<string>(), Promise.withResolvers<string>()];
+    const logins = [attempt.promise];
+    const { client, events } = createClient(url, { credentials: () => logins.pop() ?? recovery.promise });
+    client.start().catch(() => {});
+    const follow = () => typedCalls<{ view: View }>(client).follow('view');
+    return { server, events, attempt, recovery, follow };
+  }
+
+  it('is not offline while the first attempt runs', async () => {
+    const { attempt, follow } = await setUpLogin();
+    const first = take(follow());
+    attempt.resolve('ada');
+    expect(await first).toEqual([snapshot]);
+  });
+
+  it('is offline once that attempt has failed', async () => {
+    const { attempt, recovery, follow } = await setUpLogin();
+    const updates = follow();
+    const first = take(updates);
+    attempt.reject(new Error('no network'));
+    expect(await first).toMatchObject([offline('NOT_CONNECTED')]);
+    recovery.resolve('ada');
+    expect(await take(updates)).toEqual([snapshot]);
+  });
+
+  it('is offline at once during an outage, and no longer after it', async () => {
+    const { server, events, attempt, recovery, follow } = await setUpLogin();
+    attempt.resolve('ada');
+    await expect.poll(() => events).toHaveLength(1);
+    server.disconnect('ada');
+    await expect.poll(() => events.at(-1)?.type).toBe('retrying');
+    const updates = follow();
+    expect(await take(updates)).toMatchObject([offline('NOT_CONNECTED')]);
+    recovery.resolve('ada');
+    expect([await take(updates), await take(follow())]).toEqual([[snapshot], [snapshot]]);
   });
 });
 

@@ -22,7 +22,11 @@ const program = `
   const call = typedCalls(server, {
     echo: (value) => value,
     save,
-    check: withSchema(z.array(customer).or(z.string()), save),
+    check: withSchema(z.array(customer).or(z.string()), save, { membersMax: 40_000 }),
+    wide: withSchema(z.array(z.object(Object.fromEntries(Array.from({ length: 30 }, (_, at) => ['field' + at, z.string()])))), save),
+    strict: withSchema(z.strictObject({ name: z.string() }), () => 0),
+    catchall: withSchema(z.array(z.object({}).catchall(z.string())), save),
+    picture: withSchema(z.object({ picture: z.instanceof(Uint8Array), tags: z.array(z.string()) }), ({ picture }) => picture.length, { bytes: ['picture'] }),
     hang: async (rows) => (await forever(), rows.length),
     async *row(id) {
       yield id;
@@ -44,6 +48,10 @@ const program = `
 interface Served {
   save(rows: unknown[] | string): number;
   check(rows: unknown[] | string): number;
+  wide(input: unknown): number;
+  strict(input: unknown): number;
+  catchall(input: unknown): number;
+  picture(input: unknown): number;
   hang(rows: unknown[]): number;
   row(id: number): AsyncIterable<number>;
   ask(method: string): number;
@@ -93,8 +101,18 @@ describe('one user does not end the server', () => {
   it('with the issues that a schema finds', async () => {
     const { join, expectServing } = await start();
     const { served } = await join('eve');
-    await expect(served('check', Array(200_000).fill({}))).rejects.toMatchObject({ code: 'TOO_LARGE' });
-    await expect(served('check', Array(9000).fill({}))).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    const bytes = new Uint8Array(4_000_000);
+    const picture = new Uint8Array(1_000_000);
+    for (const [method, input, code] of [
+      ['wide', Array(200_000).fill({}), 'TOO_LARGE'],
+      ['wide', Array(10_000).fill({}), 'INVALID_ARGUMENT'],
+      ['strict', bytes, 'TOO_LARGE'],
+      ['catchall', [bytes], 'TOO_LARGE'],
+      ['catchall', Array(10_000).fill(Buffer.alloc(0)), 'TOO_LARGE'],
+      ['picture', { picture, tags: Array(900_000).fill(0) }, 'TOO_LARGE'],
+    ] as const)
+      await expect(served(method, input)).rejects.toMatchObject({ code });
+    expect(await served('picture', { picture, tags: [] })).toBe(1_000_000);
     await expectServing();
   });
 

@@ -12,7 +12,10 @@ it('a method that always ends after its snapshot is called less and less often',
     yield { type: 'snapshot', state: 0 };
   }
   const reading = (async () => {
-    for await (const _ of follow({ running: undefined, id: () => 'ada', open }, 'view'))
+    for await (const _ of follow(
+      { running: undefined, outage: () => undefined, id: () => 'ada', open },
+      'view',
+    ))
       if (openedMs.length === 8) break;
   })();
   await vi.advanceTimersByTimeAsync(60_000);

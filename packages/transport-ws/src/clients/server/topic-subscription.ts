@@ -118,17 +118,20 @@ class Subscription {
    * Waits for a load, and returns its snapshot or throws its error. A `reload` does not interrupt the wait, because
    * frequent ones would then keep every snapshot from arriving.
    *
-   * @returns `undefined` if the load is no longer needed.
+   * @returns `undefined` if the load is no longer needed, or had begun before a `reload`.
    */
   async #load(timeoutMs: number, isNeedless: () => boolean): Promise<EncodedUpdate | undefined> {
     if (this.isEnded) return undefined;
     const load = this.#topic.loading ?? this.#startLoad();
+    load.waiters.add(this.#wake);
     await this.#until(() => load.outcome !== undefined || isNeedless(), timeoutMs);
+    load.waiters.delete(this.#wake);
     if (this.isEnded || isNeedless()) return undefined;
     if (load.outcome === undefined) {
       const message = `the state was not loaded within ${timeoutMs} ms`;
       throw new CallFailedError({ code: 'TIMED_OUT', message, retryable: true });
     }
+    if (load.topic !== this.#topic) return undefined;
     if ('error' in load.outcome) throw load.outcome.error;
     return load.outcome.snapshot;
   }

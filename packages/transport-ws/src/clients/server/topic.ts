@@ -8,6 +8,8 @@ import { type EncodedUpdate, encodeUpdate } from './shared-update.js';
 interface TopicSettings {
   load(topic: string): Loaded | PromiseLike<Loaded>;
   readonly checkMs: number;
+  /** The running load of each name. It outlives a topic that is dropped, so that the next one starts no second load. */
+  readonly loads: Map<string, Load>;
   /**
    * Calls a function in the `AsyncLocalStorage` context of `createTopics`. In that of a subscriber or publisher, a load
    * could show that user's data to all the others, and a timer would keep that data in memory.
@@ -22,6 +24,10 @@ interface Loaded {
 
 /** One call of `load`. It is no promise, because one that never settles would keep every subscriber that has awaited it. */
 export interface Load {
+  /** The topic that has started it. Its outcome is of no use to another one, which came after a `reload`. */
+  readonly topic: Topic;
+  /** The functions to call when it has an outcome. */
+  readonly waiters: Set<() => void>;
   outcome?: { readonly snapshot: EncodedUpdate } | { readonly error: unknown };
 }
 
@@ -38,8 +44,6 @@ export class Topic {
   needsCheck = false;
   /** Whether the topic was forgotten. Its subscribers move to a new one of the same name. */
   isDropped = false;
-  /** The load that is running. */
-  loading: Load | undefined;
   readonly #settings: TopicSettings;
   /** Signs cursors, so that one is valid only here, and a client cannot read the history before its own snapshot. */
   readonly #key = randomUUID();
@@ -50,6 +54,11 @@ export class Topic {
   constructor(name: string, settings: TopicSettings) {
     this.name = name;
     this.#settings = settings;
+  }
+
+  /** The load that is running for this name. */
+  get loading(): Load | undefined {
+    return this.#settings.loads.get(this.name);
   }
 
   /** Notes that a version exists, and wakes the subscribers. */
@@ -64,12 +73,12 @@ export class Topic {
    * @param onFinished - Called then too.
    */
   startLoad(onFinished: () => void): Load {
-    const load: Load = {};
+    const load: Load = { topic: this, waiters: new Set([onFinished]) };
     const finish = (outcome: NonNullable<Load['outcome']>): void => {
       load.outcome = outcome;
-      this.loading = undefined;
+      this.#settings.loads.delete(this.name);
       this.#wake();
-      onFinished();
+      for (const wake of load.waiters) wake();
     };
     // All subscribers that ask in this turn of the event loop share the load, even if it is synchronous.
     setImmediate(() => {
@@ -80,7 +89,7 @@ export class Topic {
           (error: unknown) => finish({ error }),
         );
     });
-    this.loading = load;
+    this.#settings.loads.set(this.name, load);
     return load;
   }
 
@@ -110,7 +119,7 @@ export class Topic {
     const { version, state } = 'then' in result ? parseObject(await result, 'the result of load') : result;
     if (parseVersion(version, 'the version that load returned') < known && !this.isDropped)
       throw new InvalidArgumentError(
-        `load returned version ${version} after version ${known} was known: publish after the commit, load from the primary, and call reload if versions start anew`,
+        `load returned version ${version} after version ${known} was known: publish after the commit, load from the primary, and never let a version go back. After a restore, raise all versions and call reload`,
       );
     // If the change of this version was lost, the other subscribers now see a gap.
     this.#confirm(Math.max(this.newest, version));

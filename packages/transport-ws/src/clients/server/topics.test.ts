@@ -295,7 +295,7 @@ describe('loads', () => {
 });
 
 describe('reload', () => {
-  it('sends a snapshot although versions start anew, and ends all cursors', async () => {
+  it('sends a snapshot whatever its version, and ends all cursors', async () => {
     const { database, topics, write, subscribe, visit } = setUp();
     database.version = 5;
     const [view, other] = [subscribe(), subscribe(undefined, 'b')];
@@ -310,6 +310,34 @@ describe('reload', () => {
     topics.reload();
     await pass();
     expect(other.seen).toEqual(['snapshot 5', 'snapshot 2']);
+  });
+
+  it('starts no load while one runs, and later subscribers get no state from before it', async () => {
+    const { database, topics, subscribe } = setUp();
+    database.loadMs = 1000;
+    const views = [];
+    for (; database.version < 10; await pass(20)) {
+      database.version++;
+      topics.reload();
+      views.push(subscribe());
+    }
+    expect(database.loads).toBe(1);
+    await pass(3000);
+    expect(database.loads).toBe(2);
+    for (const { seen } of views.slice(1)) expect(seen).toEqual(['snapshot 10']);
+  });
+
+  it('after a restore with raised versions removes a lost change, even if that is published again', async () => {
+    const { database, topics, write, subscribe } = setUp();
+    const view = subscribe();
+    await pass().then(write);
+    await pass();
+    database.version = 1000;
+    topics.reload();
+    topics.publish('a', 1, 'lost');
+    await pass(10).then(write);
+    await pass(1000);
+    expect(view.seen).toEqual(['snapshot 0', 'change 1', 'snapshot 1000', 'change 1001']);
   });
 
   it('more often than a load takes still lets snapshots through, and the last one is current', async () => {

@@ -31,7 +31,8 @@ export interface VersionedState<State> {
 /** Options of {@link createTopics}. */
 export interface TopicsOptions<State> {
   /**
-   * Reads the state of a topic and its version together, in one query or transaction. If it is asynchronous, it must
+   * Reads the state of a topic and its version together, in one statement, or in a transaction at `REPEATABLE READ` or
+   * above. At PostgreSQL's default isolation, two statements can see different commits. If it is asynchronous, it must
    * return a copy that later changes leave alone.
    *
    * The subscribers of a topic share one load, so it gets no identity, and runs in the `AsyncLocalStorage` context of
@@ -74,19 +75,20 @@ export interface Topics<State, Change> {
   ): AsyncGenerator<Update<State, Change>, void>;
   /**
    * Forgets the history and versions of one topic, or of all, and sends their subscribers a snapshot. Call it when
-   * changes may have been lost, as after a message bus has reconnected. You must call it when versions start anew, as
-   * after a restore.
+   * changes may have been lost, as after a message bus has reconnected, and when you have deleted a topic. After a
+   * restore, first raise every version above all earlier ones, and then call it in every process.
    */
   reload(topic?: string): void;
 }
 
 /**
  * Creates topics, which `call.follow` turns into live views. A view gets every change once and in order, or a new
- * snapshot. That rests on three rules, which code cannot check:
+ * snapshot. That rests on four rules, which code cannot check:
  *
  * 1. Each change raises the version of its topic by one, in the same transaction.
- * 2. `load` reads the state and its version together.
+ * 2. `load` reads the state and its version from one snapshot of the database.
  * 3. Every change is published after its commit, in every process.
+ * 4. A topic's version never goes back. So name topics by random ids, which are not used again after a deletion.
  *
  * @throws InvalidArgumentError that names the first invalid or unknown option.
  *
@@ -113,6 +115,7 @@ export function createTopics<State, Change = never>(
   } = parseKnown(options, 'options', ['load', 'historyBytesMax', 'checkMs']);
   const settings = {
     load: parseFunction(load, 'load'),
+    loads: new Map(),
     inOwnContext: AsyncLocalStorage.snapshot(),
     checkMs: parseInteger(checkMs, 'checkMs', 1, timerDelayMsMax),
   };
