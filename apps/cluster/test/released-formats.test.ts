@@ -2,6 +2,7 @@
  * Checks the compatibility promise against fixtures of each release: data directories as a crash leaves them, and the
  * bytes that a leader has sent to a follower. `SYNOD_RECORD_RELEASE=NAME` adds the fixtures of the current build.
  * `0.1` has format version 1 (commit 5882c4f4), and `0.1-format-2` has version 2 (commit 7ba6ad86).
+ * `0.1-without-at` is from commit 8878bcfb, whose machines have neither timers for a time of day nor sessions of clients.
  */
 import { once } from 'node:events';
 import { existsSync, readdirSync } from 'node:fs';
@@ -47,6 +48,7 @@ const sent = 3;
 const passwords = { root: 'secret', reader: 'pässwörd 🔑' };
 const machine = [process.execPath, fileURLToPath(new URL('released-machine.mjs', import.meta.url))];
 const records = fileURLToPath(new URL('released-records.mjs', import.meta.url));
+const timers = [process.execPath, fileURLToPath(new URL('released-timers.mjs', import.meta.url))];
 
 afterEach(cleanUp);
 
@@ -76,6 +78,16 @@ describe.each(recorded ? [] : readdirSync(folder))('release %s', (release) => {
     const { directory, fixture } = await unpack(path.join(folder, release, `records-${engine}.json.gz`));
     expect(await runRecords(directory, engine, 'print')).toBe(fixture.printed);
   });
+
+  const timersFile = (engine: string) => path.join(folder, release, `timers-${engine}.json.gz`);
+  test.for(engines.filter((engine) => existsSync(timersFile(engine))))(
+    'a machine with %s fires its timers, keeps its keys and its time, and completes its migration',
+    async (engine) => {
+      const { directory, fixture } = await unpack(timersFile(engine));
+      expect(fixture.printed).toContain("rung: [ 'in a snapshot', 'in the log' ]");
+      expect(await runCommand(...timers, directory, engine)).toBe(fixture.printed);
+    },
+  );
 
   const etcdFile = path.join(folder, release, 'etcd.json.gz');
   test.runIf(existsSync(etcdFile))('synod etcd has its keys, users and passwords', async () => {
@@ -181,6 +193,13 @@ describe.runIf(recorded)('records (needs SYNOD_RECORD_RELEASE with the name of a
     await runRecords(directory, engine, 'write');
     const files = await filesOf(directory);
     await save(`records-${engine}`, { files, printed: await runRecords(directory, engine, 'print') });
+  });
+
+  test.for(engines)('timers and an unfinished migration with %s', async (engine) => {
+    const directory = await temporaryDirectory('timers');
+    for (const mode of ['write', 'crash']) await runCommand(...timers, directory, engine, mode);
+    const files = await filesOf(directory);
+    await save(`timers-${engine}`, { files, printed: await runCommand(...timers, directory, engine) });
   });
 });
 
