@@ -39,6 +39,7 @@ describe('the history of a register', () => {
       ['older console output', after('INFO [2019-03-01 10:00:02,000] jepsen worker 0 - jepsen.util ')],
       ['an older jepsen.log', after('2019-03-01 10:00:02,000{GMT}\tINFO\t[jepsen worker 0] jepsen.util: ')],
       ['the earliest logs', after('INFO  jepsen.util - ')],
+      ['coloured output', (event: string[]) => `\x1b[36mjepsen.print\x1b[0m ${event.join(' ')}\x1b[0m`],
       ['history.txt', after('')],
       ['history.edn', asMap],
       ['tagged maps', (event: string[]) => `#jepsen.history.Op${asMap(event)}`],
