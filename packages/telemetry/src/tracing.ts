@@ -13,6 +13,7 @@ import {
   ROOT_CONTEXT,
   type Span,
   type SpanContext,
+  SpanKind,
   type SpanOptions,
   SpanStatusCode,
   TraceFlags,
@@ -237,12 +238,36 @@ export function inSpan<Value>(
       return await run(span);
     } catch (error) {
       const type = error instanceof Error && 'code' in error ? String(error.code) : '_OTHER';
-      span.setAttribute('error.type', type).setStatus({ code: SpanStatusCode.ERROR });
+      markFailed(span, type);
       throw error;
     } finally {
       span.end(wallTimeOf(performance.now()));
     }
   });
+}
+
+/**
+ * Serves a request of a client in a new active span of the kind `SERVER`.
+ *
+ * @param node - The node that serves it.
+ * @param codeOf - Returns the error code of an answer that reports a failure.
+ */
+export function inServerSpan<Answer>(
+  name: string,
+  node: NodeId,
+  serve: () => Promise<Answer>,
+  codeOf?: (answer: Answer) => string | undefined,
+): Promise<Answer> {
+  return inSpan(name, { kind: SpanKind.SERVER, attributes: { 'synod.node': node } }, async (span) => {
+    const answer = await serve();
+    const code = codeOf?.(answer);
+    if (code !== undefined) markFailed(span, code);
+    return answer;
+  });
+}
+
+function markFailed(span: Span, type: string): void {
+  span.setAttribute('error.type', type).setStatus({ code: SpanStatusCode.ERROR });
 }
 
 /** Records a span whose start and end are earlier readings of `performance.now()`. */

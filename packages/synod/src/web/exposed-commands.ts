@@ -72,12 +72,17 @@ export class ExposedCommands {
       const input = await prepare(sent, call).catch((error: unknown) => this.#refuse(name, error));
       return await this.#service.run(name, { ...position, input }, call);
     };
-    typedCalls(this.#server, { [methodOf('command', name)]: attempt });
+    const method = methodOf('command', name);
+    typedCalls(this.#server, {
+      [method]: (request: unknown, call: ClientCall) =>
+        this.#node.monitoring.traceRequest(method, () => attempt(request, call), errorCodeOf),
+    });
     this.#quietUntilMs.set(name, 0);
   }
 
   #open(name: unknown, call: ClientCall): Promise<string> {
-    if (typeof name === 'string' && this.#quietUntilMs.has(name)) return this.#service.open(name, call);
+    if (typeof name === 'string' && this.#quietUntilMs.has(name))
+      return this.#node.monitoring.traceRequest(sessionMethod, () => this.#service.open(name, call));
     throw new CallRefusedError({
       code: 'NO_SUCH_METHOD',
       message: 'the server does not expose this command',
@@ -107,6 +112,12 @@ function parseRequest(request: unknown): CommandRequest {
   if (isValid && number > 0) return { session, number, input };
   const message = 'the call has no valid session and number: make it with createClient of synod/client';
   throw new CallRefusedError({ code: 'INVALID_ARGUMENT', message });
+}
+
+function errorCodeOf(answer: CommandAnswer): string | undefined {
+  if ('refusal' in answer) return answer.refusal.code;
+  if ('failure' in answer) return answer.failure.code;
+  return 'isSessionLost' in answer ? 'SESSION_LOST' : undefined;
 }
 
 /** The issues of an input are for the client. An exception of the schema, which is the error's cause, is not. */
