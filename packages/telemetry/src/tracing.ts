@@ -251,6 +251,7 @@ export function inSpan<Value>(
  *
  * @param node - The node that serves it.
  * @param codeOf - Returns the error code of an answer that reports a failure.
+ * @internal
  */
 export function inServerSpan<Answer>(
   name: string,

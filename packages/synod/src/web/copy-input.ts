@@ -1,5 +1,6 @@
 /** Copies an input that is sent later. `structuredClone` would refuse the proxies of Vue and Svelte. */
 import { InvalidArgumentError } from '@synod/core';
+import { compactCopy } from '@synod/core/toolkit';
 
 /** No server accepts a deeper value. */
 const depthMax = 500;
@@ -22,5 +23,7 @@ export function copyInput(value: unknown, depth = 0): unknown {
   if (value instanceof ArrayBuffer || ArrayBuffer.isView(value)) return structuredClone(value);
   const prototype = Object.getPrototypeOf(value);
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, copy(member)]));
+  const record = compactCopy(value as Record<string, unknown>);
+  for (const name of Object.keys(record)) record[name] = copy(record[name]);
+  return record;
 }

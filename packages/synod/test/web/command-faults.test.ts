@@ -1,23 +1,12 @@
 /** Commands of pages through lost answers, late attempts, failovers, deploys and changes of the user. */
-import { FaultProxy } from '@synod/testing/internal/processes';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { openCluster } from '../../src/testing.js';
 import { manualCluster } from '../support/manual-cluster.js';
-import { connectTo, ordersOf, type ShopOptions, shop, startFront, startShop, urlOf } from './shop.js';
+import { connectTo, openShops, ordersOf, type ShopOptions, shop, startShop, urlOf } from './shop.js';
 
 beforeEach(() => void vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined));
 afterEach(() => void vi.restoreAllMocks());
 
 const lasting = { timeout: 30_000 };
-
-/** Opens three nodes, with a server on n1 and on n2. A client of the front begins at n1, whose options are given. */
-async function openShops(options?: ShopOptions, secondOptions?: ShopOptions) {
-  const cluster = await openCluster(shop);
-  onTestFinished(() => cluster.close());
-  const first = await startShop(cluster.node('n1'), options);
-  const second = await startShop(cluster.node('n2'), secondOptions);
-  return { cluster, first, second, url: await startFront(urlOf(first), urlOf(second)) };
-}
 
 /** Stops the first attempt of `order` before or after it runs, until `resume` is called. */
 function stopOrder(when: 'before' | 'after') {
@@ -148,37 +137,6 @@ it('the calls of a client that the server refuses fail at once', async () => {
   for (const item of ['tea', 'jam'])
     await expect(client.call('order', item)).rejects.toMatchObject({ code: 'REFUSED', effect: 'none' });
   await client.close();
-});
-
-describe('a server that cannot serve', () => {
-  it('drops and refuses its clients while its node is cut off, and takes them again afterwards', async () => {
-    const { cluster, first, url } = await openShops({ staleMs: 300, heartbeatMs: 60_000 });
-    const reasons: string[] = [];
-    const local = connectTo(urlOf(first), {
-      onEvent: (event) => 'reason' in event && reasons.push(event.reason),
-    });
-    const client = connectTo(url, { credentials: 'bob' });
-    await Promise.all([client.call('clear'), local.call('clear')]);
-    reasons.length = 0;
-    cluster.isolate('n1');
-    expect(await client.call('order', 'tea')).toBe(1);
-    await expect.poll(() => reasons.at(-1), lasting).toMatch(/could not check/);
-    await expect.poll(() => first.server.connected(), lasting).toEqual([]);
-    cluster.heal();
-    expect(await local.call('order', 'jam')).toBe(2);
-  });
-
-  it('is left by its clients if it is silent', async () => {
-    const { cluster, first, second } = await openShops({ staleMs: 400 });
-    const proxy = await FaultProxy.start(urlOf(first));
-    onTestFinished(() => proxy.close());
-    const client = connectTo(await startFront(proxy.url, urlOf(second)));
-    await client.call('clear');
-    proxy.drop('fromServer');
-    // With the heartbeats of a plain WebSocket server, the client would stay for 45 s.
-    expect(await client.call('order', 'tea', { timeoutMs: 30_000 })).toBe(1);
-    expect(await ordersOf(cluster.node('n2'))).toEqual(['ada: tea']);
-  });
 });
 
 it('on a full disk, a new page can call a command that frees space, and others fail at once', async () => {

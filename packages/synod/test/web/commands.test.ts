@@ -211,6 +211,34 @@ describe('a client that writes its own requests', () => {
   });
 });
 
+it('a handler that checks its login refuses an open connection and a waiting command after a logout', async () => {
+  const auction = machine({
+    initial: { logins: new Set(['cookie']), top: 0 },
+    commands: {
+      logOut: (state, login: string) => state.logins.delete(login),
+      bid(state, { login, amount }: { login: string; amount: number }) {
+        if (!state.logins.has(login))
+          throw new CallRefusedError({ code: 'LOGGED_OUT', message: 'log in again' });
+        state.top = amount;
+      },
+    },
+  });
+  await using cluster = await openCluster(auction);
+  const authenticate = () => ({ id: 'ada', login: 'cookie' });
+  await using api = expose(cluster.node('n1'), { listen: 0, authenticate }).command('bid', {
+    input: z.int(),
+    args: (amount, { login }) => ({ amount, login }),
+  });
+  await api.start();
+  await using client = createClient<typeof api>({ url: urlOf(api) });
+  await client.call('bid', 1);
+  cluster.isolate('n1');
+  await cluster.node('n2').commands.logOut('cookie');
+  const refusal = client.call('bid', 2).catch((error) => error.code);
+  cluster.heal();
+  expect([await refusal, await cluster.node('n2').read((state) => state.top)]).toEqual(['LOGGED_OUT', 1]);
+});
+
 it('mistakes in the set-up are refused, and named', async () => {
   await using cluster = await openCluster(shop, { size: 1 });
   const node = cluster.node('n1');

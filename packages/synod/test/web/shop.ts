@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { type ClientOptions, createClient } from '../../src/client.js';
 import { CallRefusedError, machine, type Node } from '../../src/index.js';
 import { type ExposeOptions, expose } from '../../src/server.js';
+import { openCluster } from '../../src/testing.js';
 
 /** The users of the tests send their id as their credentials. */
 export type ShopOptions = Partial<ExposeOptions<{ readonly id: string }>>;
@@ -40,7 +41,7 @@ export const shop = machine({
 });
 
 /** Exposes all commands but `pause`. The server is closed when the test ends. */
-export function exposeShop(node: ShopNode, options: ShopOptions = {}) {
+function exposeShop(node: ShopNode, options: ShopOptions = {}) {
   const api = expose(node, {
     listen: 0,
     authenticate: ({ credentials }) => ({ id: credentials }),
@@ -58,6 +59,15 @@ export async function startShop(node: ShopNode, options?: ShopOptions): Promise<
   const api = exposeShop(node, options);
   await api.start();
   return api;
+}
+
+/** Opens three nodes, with a server on n1 and on n2. A client of the front begins at n1, whose options are given. */
+export async function openShops(options?: ShopOptions, secondOptions?: ShopOptions) {
+  const cluster = await openCluster(shop);
+  onTestFinished(() => cluster.close());
+  const first = await startShop(cluster.node('n1'), options);
+  const second = await startShop(cluster.node('n2'), secondOptions);
+  return { cluster, first, second, url: await startFront(urlOf(first), urlOf(second)) };
 }
 
 /** Returns the URL of a server. */
