@@ -22,9 +22,9 @@ it.each([
 });
 
 it('every example of the main README prints what it shows', async () => {
-  // The demo and the programs that serve etcd's API have their own tests.
+  // The demo, the web page and the programs that serve etcd's API have their own tests.
   await followTutorial('README.md', (text) =>
-    text.slice(text.indexOf('## Install'), text.indexOf('### An etcd')),
+    text.slice(text.indexOf('## Install'), text.indexOf('### The backend of a web page')),
   );
 });
 
