@@ -1,3 +1,3 @@
 import { library } from '../../.config/tsup.preset.ts';
 
-export default library({ entry: ['src/index.ts', 'src/wire/index.ts'] });
+export default library({ entry: ['src/index.ts', 'src/internal.ts', 'src/wire/index.ts'] });

@@ -1,7 +1,8 @@
 /** What a client does when members go back to an earlier revision under the same cluster id. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { ClientOptions } from '../src/index.js';
-import { type Channel, Connection, encodeFrame } from '../src/wire/index.js';
+import { Connection } from '../src/internal.js';
+import { type Channel, encodeFrame } from '../src/wire/index.js';
 
 const key = Buffer.from('a');
 

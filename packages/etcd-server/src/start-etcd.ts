@@ -5,7 +5,7 @@ import { InvalidArgumentError, type Membership, type NodeId } from '@synod/core'
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
 import { parseInteger, parseString } from '@synod/core/toolkit';
 import type { Client } from '@synod/etcd-client';
-import { createClient } from '@synod/etcd-client/internal/wire';
+import { createClient } from '@synod/etcd-client/internal';
 import {
   type CallOptions,
   ClosedError,

@@ -1,7 +1,8 @@
 /** Who may call what: every call of etcd's API and every route of the client port, against every kind of caller. */
 
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { encodeFrame, methods, openChannels } from '@synod/etcd-client/internal/wire';
+import { openChannels } from '@synod/etcd-client/internal';
+import { encodeFrame, methods } from '@synod/etcd-client/internal/wire';
 import { memoryPlatform } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
 import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';

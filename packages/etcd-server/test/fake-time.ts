@@ -3,14 +3,8 @@
  * import in a process, so list a quick test that imports this file in `countingTimers` of vitest.config.ts.
  */
 import type { Client, ScheduledRun } from '@synod/etcd-client';
-import {
-  type Channel,
-  Connection,
-  createClient,
-  type Receiver,
-  RpcError,
-  status,
-} from '@synod/etcd-client/internal/wire';
+import { Connection, createClient } from '@synod/etcd-client/internal';
+import { type Channel, type Receiver, RpcError, status } from '@synod/etcd-client/internal/wire';
 import { afterEach, beforeEach, expect, vi } from 'vitest';
 import { directChannel } from '../src/host/direct-channel.js';
 import { deferInTests } from '../src/host/fake-timers.js';

@@ -1,6 +1,7 @@
 /** Every recipe of the client still reaches its goal if its first lease runs out on the way, in virtual time. */
 import type { Client, Ownership } from '@synod/etcd-client';
-import { type Channel, createClient } from '@synod/etcd-client/internal/wire';
+import { createClient } from '@synod/etcd-client/internal';
+import type { Channel } from '@synod/etcd-client/internal/wire';
 import { describe, expect, it, vi } from 'vitest';
 import { channelOf, clients, everySecond, expireLeases, open, pass } from './fake-time.js';
 

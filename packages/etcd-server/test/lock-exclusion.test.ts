@@ -1,6 +1,7 @@
 /** The client's locks exclude each other on a real store, in virtual time. */
 import type { Lock } from '@synod/etcd-client';
-import { type Channel, createClient } from '@synod/etcd-client/internal/wire';
+import { createClient } from '@synod/etcd-client/internal';
+import type { Channel } from '@synod/etcd-client/internal/wire';
 import { expect, it } from 'vitest';
 import { channelOf, clients, open, pass } from './fake-time.js';
 

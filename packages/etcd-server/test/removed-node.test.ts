@@ -1,7 +1,7 @@
 /** What the client of an embedded node does after the node's removal, in virtual time. */
 import { once } from 'node:events';
 import { MemoryNetwork, MemoryNodeStorage } from '@synod/core/memory';
-import { createClient } from '@synod/etcd-client/internal/wire';
+import { createClient } from '@synod/etcd-client/internal';
 import { memoryPlatform } from '@synod/node';
 import { parseSettings } from '@synod/node/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';

@@ -1,7 +1,7 @@
 /** The life of a run: how closing, its time limit and its lease end it, how problems are reported, and changes by name. */
 import { once } from 'node:events';
 import type { CloseOptions, ScheduledRun, ScheduleOptions } from '@synod/etcd-client';
-import { Connection, createClient } from '@synod/etcd-client/internal/wire';
+import { Connection, createClient } from '@synod/etcd-client/internal';
 import { finishSteps } from '@synod/node/internal/tasks';
 import { expect, it, vi } from 'vitest';
 import { JobMonitor } from '../src/observing/job-monitor.js';

@@ -2,13 +2,11 @@
 
 import { once } from 'node:events';
 import { type Client, type ClientOptions, connect } from '@synod/etcd-client';
+import { Connection, createClient, openChannels } from '@synod/etcd-client/internal';
 import {
   type Channel,
   type ChannelRequest,
-  Connection,
-  createClient,
   type Exchange,
-  openChannels,
   type Receiver,
   RpcError,
   status,

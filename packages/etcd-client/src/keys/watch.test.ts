@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { type Channel, Connection, decode, encodeFrame, prefixBytes } from '../wire/index.js';
+import { Connection } from '../internal.js';
+import { type Channel, decode, encodeFrame, prefixBytes } from '../wire/index.js';
 import { watchRange } from './watch.js';
 
 /** Returns a response with events such as `a5`, a key whose digit is its revision. */

@@ -13,7 +13,7 @@ import {
   parseString,
 } from '@synod/core/toolkit';
 import type { CloseOptions } from '@synod/etcd-client';
-import { createCountedClient, parseCloseOptions } from '@synod/etcd-client/internal/wire';
+import { createCountedClient, parseCloseOptions } from '@synod/etcd-client/internal';
 import {
   applicationOptionNames,
   checkEffects,

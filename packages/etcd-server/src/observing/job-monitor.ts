@@ -11,7 +11,7 @@ import {
   recordFormat,
   type ScheduleRecord,
   scheduleKeys,
-} from '@synod/etcd-client/internal/wire';
+} from '@synod/etcd-client/internal';
 import type { EventKind, MetricValues } from '@synod/telemetry';
 import { detailOf, formatDuration, type Occurrences } from '@synod/telemetry/internal';
 import { type KeyValue, keysWith, keyText } from '../kv/index.js';

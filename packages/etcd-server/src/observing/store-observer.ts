@@ -4,7 +4,7 @@
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { JobsDocument } from '@synod/etcd-client/internal/wire';
+import type { JobsDocument } from '@synod/etcd-client/internal';
 import { type InternalNodeOptions, type MemberRequest, ownerOnly } from '@synod/node/internal';
 import {
   type FormatOptions,

@@ -1,6 +1,6 @@
 /** Queries that show operators the clients' locks, schedules and shares (work divided among processes). */
 import type { Steps } from '@synod/core';
-import { JobOverview, type JobsDocument } from '@synod/etcd-client/internal/wire';
+import { JobOverview, type JobsDocument } from '@synod/etcd-client/internal';
 import { isStepFull } from '@synod/node/internal/tasks';
 import { type KeyRange, type KeyValue, type KvStateMachine, keysWith, keyText } from '../kv/index.js';
 

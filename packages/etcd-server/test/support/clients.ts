@@ -3,12 +3,8 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
-import {
-  type Channel,
-  type ChannelRequest,
-  createClient,
-  openChannels,
-} from '@synod/etcd-client/internal/wire';
+import { createClient, openChannels } from '@synod/etcd-client/internal';
+import type { Channel, ChannelRequest } from '@synod/etcd-client/internal/wire';
 import { onTestFinished } from 'vitest';
 import { type Etcd, type StartEtcdOptions, startEtcd } from '../../src/index.js';
 
