@@ -2,8 +2,8 @@
 import { deferred, onAbort, parseInteger, timerDelayMs } from '@synod/core/toolkit';
 import { type Hedging, RetryBudget } from '../retries.js';
 import type { Attempt, AttemptResult, AttemptSettings } from './attempts/attempt.js';
-import type { Choice } from './attempts/choice.js';
-import { HealthChecker } from './servers/health-checker.js';
+import type { Choice } from './balancing/choice.js';
+import { HealthChecker } from './health-checks/health-checker.js';
 import { NoServerError, type Server } from './servers/server.js';
 import { isServerSource, ServerFeed } from './servers/server-feed.js';
 import {

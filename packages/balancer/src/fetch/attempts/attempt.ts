@@ -3,17 +3,17 @@
  * arrived completely.
  */
 
+import type { Choice } from '../balancing/choice.js';
 import { endOfUnobserved } from '../blame/blame.js';
 import { isBlockedPort, wasNeverSent } from '../blame/error-codes.js';
 import { isNodeStream, type StreamBody } from '../bodies/stream-body.js';
-import { WatchedBody } from '../bodies/watched-body.js';
-import { FetchObserver } from '../dispatcher/fetch-observer.js';
 import { pathAt } from '../servers/server.js';
 import type { Balancing } from '../settings.js';
-import type { Choice } from './choice.js';
+import { startTimers, type TimeLimits } from '../time-limits.js';
 import { Exchange } from './exchange.js';
+import { FetchObserver } from './fetch-observer.js';
 import { initForAttempt, type OutgoingRequest } from './outgoing-request.js';
-import { startTimers, type TimeLimits } from './time-limits.js';
+import { WatchedBody } from './watched-body.js';
 
 /** Result of an attempt. */
 export type AttemptResult<Answer = Response> =

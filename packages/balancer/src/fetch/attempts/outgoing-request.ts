@@ -6,7 +6,7 @@ import { InvalidArgumentError } from '@synod/core';
 import { hideCredentials } from '@synod/core/toolkit';
 import type { Caller } from '../blame/blame.js';
 import { copyBinary, isBinary } from '../bodies/binary.js';
-import { globalDispatcher } from '../dispatcher/fetch-observer.js';
+import { globalDispatcher } from './fetch-observer.js';
 import { isRepeatable, sendAtMostOnce } from './repeating.js';
 
 /** A request before a server is chosen for it. */

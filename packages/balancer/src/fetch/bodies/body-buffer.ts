@@ -1,6 +1,6 @@
 /** The body of a response between its server and its reader, with back-pressure and the idle timeout. */
 
-import { IdleTimer } from '../attempts/time-limits.js';
+import { IdleTimer } from '../time-limits.js';
 import { joinChunks } from './binary.js';
 
 /** The server's side of a body. */

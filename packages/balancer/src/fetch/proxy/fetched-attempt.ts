@@ -1,9 +1,9 @@
 /** The attempts of the proxy where undici's dispatcher cannot be used: on Bun and Deno, and with the option `fetch`. */
 import { type AttemptResult, discard, startAttempt } from '../attempts/attempt.js';
 import type { OutgoingRequest } from '../attempts/outgoing-request.js';
-import { clientPatienceMs } from '../attempts/time-limits.js';
+import { sendableText, WatchedBody } from '../attempts/watched-body.js';
 import { StreamBody } from '../bodies/stream-body.js';
-import { sendableText, WatchedBody } from '../bodies/watched-body.js';
+import { clientPatienceMs } from '../time-limits.js';
 import type { Upstream } from '../upstream.js';
 import { type Answer, addHeader, type HeaderRecord, isBodiless, linesOf, ownAnswer } from './answer.js';
 import type { ForwardedRequest } from './forwarded-request.js';

@@ -1,8 +1,8 @@
 /** Writes an answer to a response of Node's HTTP server. */
 import type { ServerResponse } from 'node:http';
 import { deferred, onAbort } from '@synod/core/toolkit';
-import { IdleTimer } from '../attempts/time-limits.js';
 import type { BodySink } from '../bodies/body-buffer.js';
+import { IdleTimer } from '../time-limits.js';
 import { type Answer, type HeaderRecord, ownAnswer } from './answer.js';
 import { clientSilenceMsMax } from './client-body.js';
 import type { ProxyReport, Trace } from './report.js';

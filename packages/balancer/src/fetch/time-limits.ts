@@ -2,7 +2,7 @@
 
 import type { Clock } from '@synod/core';
 import { afterCallTimeout, timerDelayMs } from '@synod/core/toolkit';
-import type { Upload } from '../bodies/upload.js';
+import type { Upload } from './bodies/upload.js';
 
 /** The options of `balancedFetch` with these names, in milliseconds; `undefined` for no limit. */
 export interface TimeLimits {

@@ -1,9 +1,9 @@
 /** Reads the body of a `Response` for its caller, to see its first byte, its pauses and its end with any `fetch`. */
 import { deferred, onAbort } from '@synod/core/toolkit';
-import type { Exchange } from '../attempts/exchange.js';
 import type { ExchangeEnd } from '../blame/blame.js';
-import { BodyBuffer, type BodySource } from './body-buffer.js';
-import { isNodeStream } from './stream-body.js';
+import { BodyBuffer, type BodySource } from '../bodies/body-buffer.js';
+import { isNodeStream } from '../bodies/stream-body.js';
+import type { Exchange } from './exchange.js';
 
 /** What a {@link WatchedBody} watches for, and whom it tells. */
 export interface Watch {

@@ -3,12 +3,12 @@ import { InvalidArgumentError } from '@synod/core';
 import { describeValue, parseKnown } from '@synod/core/toolkit';
 import { activeChecksNames, settleActiveChecks } from '../../health/active-checks.js';
 import { discard } from '../attempts/attempt.js';
+import { FetchObserver } from '../attempts/fetch-observer.js';
 import { initForAttempt, type OutgoingRequest, readPath } from '../attempts/outgoing-request.js';
 import { describeError, hasTimedOut } from '../blame/error-codes.js';
-import { FetchObserver } from '../dispatcher/fetch-observer.js';
+import { pathAt, type ServerEndpoint } from '../servers/server.js';
+import type { Probe, ServerSet } from '../servers/server-set.js';
 import type { HealthCheckOptions } from '../settings.js';
-import { pathAt, type ServerEndpoint } from './server.js';
-import type { Probe, ServerSet } from './server-set.js';
 
 /** Settings of health checks with the defaults filled in. */
 export interface HealthCheckSettings {

@@ -1,11 +1,11 @@
 /** Promises and a timer for those who wait on a balancer: requests in its queue, and callers of `drain`. */
 import { InvalidArgumentError, SynodError } from '@synod/core';
 import { checkSignal, deferred, describeValue, onAbort, parseKnown, parseNumber } from '@synod/core/toolkit';
-import type { Balancer } from '../balancer.js';
-import { type QueueOptions, RequestQueue, type Waiter } from '../request-queue.js';
-import { type Choice, choiceOf } from './attempts/choice.js';
-import type { OpenAttempts } from './attempts/open-attempts.js';
-import type { NoServerError, ServerEndpoint } from './servers/server.js';
+import type { Balancer } from '../../balancer.js';
+import { type QueueOptions, RequestQueue, type Waiter } from '../../request-queue.js';
+import type { NoServerError, ServerEndpoint } from '../servers/server.js';
+import { type Choice, choiceOf } from './choice.js';
+import type { OpenAttempts } from './open-attempts.js';
 
 /** Settings of a drain. */
 export interface DrainOptions {

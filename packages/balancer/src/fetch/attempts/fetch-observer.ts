@@ -2,12 +2,13 @@
  * Observes a `fetch` call by wrapping undici's dispatcher, which sends all requests for Node's `fetch`: one for the
  * call, and another one for each redirect.
  */
-import type { Exchange } from '../attempts/exchange.js';
-import { withoutRetries } from '../attempts/repeating.js';
+
 import type { ExchangeEnd } from '../blame/blame.js';
+import { observeHandler, reportError } from '../dispatcher/observed-handler.js';
 import type { Dispatch } from '../servers/host-name.js';
 import type { Destination } from '../servers/server-set.js';
-import { observeHandler, reportError } from './observed-handler.js';
+import type { Exchange } from './exchange.js';
+import { withoutRetries } from './repeating.js';
 
 /** Routes the request, and is told its progress. */
 type Tracker = Pick<Exchange, 'learnAddresses' | 'route' | 'starting' | 'statusReceived' | 'ended'>;
