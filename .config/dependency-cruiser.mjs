@@ -79,6 +79,23 @@ const etcdServerLayers = [
   'embedded/',
   '(embed|start-etcd|command|main|index|internal).ts',
 ];
+/** Folders and files of `packages/balancer/src`, lowest first. The first line is the pure main entry point. */
+const balancerLayers = [
+  '(health/|phi/|strategies/|[^/]+$)',
+  'fetch/(settings|time-limits).ts',
+  'fetch/bodies/',
+  'fetch/blame/',
+  'fetch/dispatcher/',
+  'fetch/servers/',
+  'fetch/balancing/',
+  'fetch/attempts/',
+  'fetch/health-checks/',
+  'fetch/upstream.ts',
+  'fetch/(balanced-fetch|index).ts',
+  'fetch/proxy/',
+  'fetch/interceptor/',
+  'fetch/undici.ts',
+];
 const inSource = (name, places) => `^packages/${name}/src/(${places.join('|')})`;
 const inNode = (places) => inSource('node', places);
 const importsDownwards = (name, layers) =>
@@ -128,14 +145,6 @@ export default {
       to: { path: '^(packages|apps)/', pathNot: [inGround, '^packages/$1/'] },
     },
     {
-      name: 'balancer-does-not-load-fetch',
-      severity: 'error',
-      comment:
-        'The main entry point of @synod/balancer is pure, so it imports nothing from the folder fetch.',
-      from: { path: '^packages/balancer/src/', pathNot: ['^packages/balancer/src/fetch/', ...tests] },
-      to: { path: '^packages/balancer/src/fetch/' },
-    },
-    {
       name: 'integrity-does-not-load-stream',
       severity: 'error',
       comment:
@@ -153,6 +162,7 @@ export default {
         pathNot: `^apps/cluster/src/(${clusterFolders.slice(0, position + 1).join('|')})/`,
       },
     })),
+    ...importsDownwards('balancer', balancerLayers),
     ...importsDownwards('core', coreLayers),
     ...importsDownwards('etcd-server', etcdServerLayers),
     ...importsDownwards('node', nodeLayers),

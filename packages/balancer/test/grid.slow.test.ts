@@ -6,8 +6,9 @@ import { Random } from '@synod/core';
 import { Timetable } from '@synod/core/memory';
 import { afterEach, expect, it, vi } from 'vitest';
 import { Exchange } from '../src/fetch/attempts/exchange.js';
+import { createBalancing, pickServer } from '../src/fetch/balancing/balancing.js';
 import { NoServerError } from '../src/fetch/servers/server.js';
-import { pickServer, resolveBalancing } from '../src/fetch/settings.js';
+import { settleBalancing } from '../src/fetch/settings.js';
 import { EndpointHealth } from '../src/index.js';
 
 interface SimulatedServer {
@@ -149,7 +150,7 @@ function simulate(situation: Situation, [type, inFlight]: Load): Record<Figure, 
   const windowMs = 2 * requests * gapMs * (type === 'batches' ? 2.3 : 1);
   const options = slowStart ? { health: new EndpointHealth({ slowStart: { windowMs } }) } : {};
   const set = servers.map(({ weight = 1 }, at) => ({ id: `${at}`, url: `http://127.0.0.${at + 1}`, weight }));
-  const balancing = resolveBalancing(set.slice(1), { nowMs: () => nowMs, ...options });
+  const balancing = createBalancing(set.slice(1), settleBalancing({ nowMs: () => nowMs, ...options }));
   balancing.servers.update(set);
 
   function send(): void {

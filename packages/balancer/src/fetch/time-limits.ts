@@ -2,7 +2,6 @@
 
 import type { Clock } from '@synod/core';
 import { afterCallTimeout, timerDelayMs } from '@synod/core/toolkit';
-import type { Upload } from './bodies/upload.js';
 
 /** The options of `balancedFetch` with these names, in milliseconds; `undefined` for no limit. */
 export interface TimeLimits {
@@ -35,7 +34,7 @@ const systemClock: Clock = {
  */
 export function startTimers(
   limits: TimeLimits,
-  upload: Upload | undefined,
+  upload: { readonly movedAtMs?: number | undefined } | undefined,
   onTimeout: OnTimeout,
 ): AttemptTimers | undefined {
   if ((limits.attemptTimeoutMs ?? limits.firstByteTimeoutMs) === undefined) return undefined;

@@ -2,20 +2,18 @@
 import { deferred, onAbort, parseInteger, timerDelayMs } from '@synod/core/toolkit';
 import { type Hedging, RetryBudget } from '../retries.js';
 import type { Attempt, AttemptResult, AttemptSettings } from './attempts/attempt.js';
+import {
+  type AnyRequest,
+  type Balancing,
+  createBalancing,
+  keyFor,
+  pickServer,
+} from './balancing/balancing.js';
 import type { Choice } from './balancing/choice.js';
 import { HealthChecker } from './health-checks/health-checker.js';
 import { NoServerError, type Server } from './servers/server.js';
 import { isServerSource, ServerFeed } from './servers/server-feed.js';
-import {
-  type AnyRequest,
-  type BalancedFetchOptions,
-  type Balancing,
-  checkFetchOptions,
-  fetchNames,
-  keyFor,
-  pickServer,
-  resolveBalancing,
-} from './settings.js';
+import { type BalancedFetchOptions, checkFetchOptions, fetchNames, settleBalancing } from './settings.js';
 
 type Servers = readonly (string | URL | Server)[];
 
@@ -53,7 +51,10 @@ export class Upstream {
 
   /** @throws InvalidArgumentError when an option is not valid, or an address is not valid or is given twice. */
   constructor(servers: Servers | AsyncIterable<Servers>, options: BalancedFetchOptions) {
-    const balancing = resolveBalancing(isServerSource(servers) ? [] : servers, options, fetchNames);
+    const balancing = createBalancing(
+      isServerSource(servers) ? [] : servers,
+      settleBalancing(options, fetchNames),
+    );
     checkFetchOptions(options);
     const { healthCheck, hedging, budget = new RetryBudget(), retriesMax = 20 } = options;
     this.#retriesMax = parseInteger(retriesMax, 'retriesMax', 0, 1_000);

@@ -3,12 +3,12 @@
  * arrived completely.
  */
 
+import type { Balancing } from '../balancing/balancing.js';
 import type { Choice } from '../balancing/choice.js';
 import { endOfUnobserved } from '../blame/blame.js';
 import { isBlockedPort, wasNeverSent } from '../blame/error-codes.js';
 import { isNodeStream, type StreamBody } from '../bodies/stream-body.js';
 import { pathAt } from '../servers/server.js';
-import type { Balancing } from '../settings.js';
 import { startTimers, type TimeLimits } from '../time-limits.js';
 import { Exchange } from './exchange.js';
 import { FetchObserver } from './fetch-observer.js';

@@ -1,5 +1,6 @@
 /** One request to one server. Collects the facts for `blame`, and reports the outcome to the balancer exactly once. */
 import type { Pick } from '../../pick.js';
+import type { Balancing } from '../balancing/balancing.js';
 import type { Choice } from '../balancing/choice.js';
 import type { OpenAttempt } from '../balancing/open-attempts.js';
 import type { RequestLine } from '../blame/bad-urls.js';
@@ -7,7 +8,6 @@ import { type Blame, blame, type Caller, type ExchangeEnd, resultOfStatus } from
 import type { Dispatch } from '../servers/host-name.js';
 import type { ServerEndpoint } from '../servers/server.js';
 import type { Destination, Probe } from '../servers/server-set.js';
-import type { Balancing } from '../settings.js';
 
 /** The side of an exchange that sends its request. */
 interface Sending extends Caller {

@@ -3,8 +3,9 @@ import { type Clock, InvalidArgumentError } from '@synod/core';
 import { afterCallTimeout, describeValue, timerDelayMs } from '@synod/core/toolkit';
 import { ActiveChecks } from '../../health/active-checks.js';
 import { EndpointHealth } from '../../health/endpoint-health.js';
+import type { Balancing } from '../balancing/balancing.js';
 import type { ServerEndpoint } from '../servers/server.js';
-import type { Balancing, HealthCheckOptions } from '../settings.js';
+import type { HealthCheckOptions } from '../settings.js';
 import { type CheckFailure, type HealthCheckSettings, sendCheck, settleHealthCheck } from './health-check.js';
 
 /** What the checks know about one server. */
