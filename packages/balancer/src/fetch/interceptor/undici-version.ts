@@ -1,0 +1,29 @@
+/**
+ * The check of undici's version. The package's peer range accepts any version, because npm would otherwise refuse to
+ * install the balancer beside an older undici, even for a program that uses only `fetch`.
+ */
+import { InvalidArgumentError } from '@synod/core';
+
+/**
+ * Refuses an undici that is too old for the interceptor. A bundled program may have none to look at.
+ *
+ * @param importer - URL or path of the module whose `undici` is meant.
+ * @throws InvalidArgumentError when its version is below 8.7.
+ */
+export function checkUndiciVersion(importer: string | URL): void {
+  const version = installedVersion(importer);
+  if (version === undefined) return;
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  if (major > 8 || (major === 8 && minor >= 7)) return;
+  throw new InvalidArgumentError(
+    `@synod/balancer/undici needs undici 8.7 or newer, but ${version} is installed: upgrade undici, or use balancedFetch of @synod/balancer/fetch`,
+  );
+}
+
+function installedVersion(importer: string | URL): string | undefined {
+  try {
+    return process.getBuiltinModule('node:module').createRequire(importer)('undici/package.json').version;
+  } catch {
+    return undefined;
+  }
+}
