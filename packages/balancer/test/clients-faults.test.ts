@@ -1,4 +1,4 @@
-/** What a client of the proxy does gets no server ejected, but a broken server is still found or avoided. */
+/** A client of the proxy that is slow or leaves gets no server ejected, but a broken server is still found or avoided. */
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:https';
@@ -10,10 +10,10 @@ import { Random } from '@synod/core';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';
-import { allowWebSockets, proxy } from '../src/fetch/proxy/index.js';
-import { AdaptiveRoundRobin, EndpointHealth } from '../src/index.js';
+import { allowWebSockets } from '../src/fetch/proxy/index.js';
+import { AdaptiveRoundRobin, EndpointHealth, RoundRobin } from '../src/index.js';
 import { collectGarbage } from './collect-garbage.js';
-import { ask, listenerOf } from './fronts.js';
+import { ask, listenerOf, proxyWithoutOrigin } from './fronts.js';
 import { dial, longUpload, nextRequest, plainGet, serve, startFront } from './reporting-front.js';
 
 function useFakeTime(): void {
@@ -151,7 +151,7 @@ it('a Host that the certificate of a server does not name causes no ejection', a
   const health = new EndpointHealth();
   const upstream = balancedFetch([url.replace('http', 'https')], { health });
   const outcomeOf = async (host?: string) => [
-    (await proxy(upstream, new Request('http://front/'), { headers: { host } })).status,
+    (await proxyWithoutOrigin(upstream, new Request('http://front/'), { headers: { host } })).status,
     health.status()[0]?.failuresInARow,
   ];
   expect(await outcomeOf('a.test')).toEqual([200, 0]);
@@ -163,7 +163,9 @@ it('a server may refuse the name in Host by closing the connection', async () =>
   const server = createHttpServer().on('connection', (socket) => socket.destroy());
   const health = new EndpointHealth();
   const upstream = balancedFetch([(await serve(server)).replace('http', 'https')], { health });
-  const { status } = await proxy(upstream, new Request('http://front/'), { headers: { host: 'other.test' } });
+  const { status } = await proxyWithoutOrigin(upstream, new Request('http://front/'), {
+    headers: { host: 'other.test' },
+  });
   expect([status, health.status()[0]?.failuresInARow]).toEqual([502, 0]);
 });
 
@@ -202,6 +204,36 @@ describe('a server with failures that a client could have caused', () => {
   });
 });
 
+it.each([
+  ['moves', undefined, 'bbbb'],
+  ['keeps', false, 'abab'],
+] as const)(
+  'a client whose requests a server fails %s its sessions, with ejection: %s',
+  async (_, ejection, homes) => {
+    const serverOf = async (id: string, statusOfWrites: number) => {
+      const server = createHttpServer(({ method }, response) => {
+        response.writeHead(method === 'GET' ? 200 : statusOfWrites).end(id);
+      });
+      return { id, url: await serve(server) };
+    };
+    const upstream = balancedFetch([await serverOf('a', 503), await serverOf('b', 200)], {
+      health: new EndpointHealth({ ejection }),
+      strategy: new RoundRobin(),
+      sticky: { idleMs: 600_000 },
+      nowMs: () => 0,
+    });
+    const send = async (method: string, key?: string) => {
+      const request = new Request(`http://front/${crypto.randomUUID()}`, { method });
+      return await (await proxyWithoutOrigin(upstream, request, { key })).text();
+    };
+    const serversOfSessions = async () => (await Array.fromAsync('1234', (key) => send('GET', key))).join('');
+    if ((await send('GET')) === 'a') await send('GET');
+    expect(await serversOfSessions()).toBe('abab');
+    for (let count = 0; count < 12; count++) await send('POST');
+    expect(await serversOfSessions()).toBe(homes);
+  },
+);
+
 it('an upload that is answered early ends when its client leaves', async () => {
   const { a, front, url, nextReport } = await startFront();
   a.on('request', (_, response) => response.writeHead(413).end());
@@ -229,7 +261,7 @@ it('a body in tiny chunks is not kept as an object for each', async () => {
     kept = chunks.filter((chunk) => chunk.deref() !== undefined).length;
   }
   const init = { method: 'PUT', body: ReadableStream.from(bytes()), duplex: 'half' } as const;
-  const answer = await proxy(upstream, new Request('http://front/', init));
+  const answer = await proxyWithoutOrigin(upstream, new Request('http://front/', init));
   expect([...(await answer.bytes())]).toEqual([...chunks.keys()]);
   expect(kept).toBeLessThan(10);
 });
@@ -243,7 +275,7 @@ it('proxy answers 408 too', async () => {
     body: new ReadableStream(),
     duplex: 'half',
   } as const;
-  const answer = proxy(upstream, new Request('http://front/', init));
+  const answer = proxyWithoutOrigin(upstream, new Request('http://front/', init));
   await vi.advanceTimersByTimeAsync(61_000);
   expect((await answer).status).toBe(408);
 });
@@ -264,7 +296,7 @@ describe('a client that reads nothing', () => {
 
   it('may be dropped by its server', async () => {
     const { a, upstream, failures } = await startFront();
-    const answer = proxy(upstream, new Request('http://front/'));
+    const answer = proxyWithoutOrigin(upstream, new Request('http://front/'));
     const [{ socket }, response] = await nextRequest(a);
     await new Promise((resolve) => response.write(Buffer.alloc(2 ** 19), resolve));
     socket.end();

@@ -9,8 +9,8 @@ import { createAuthority, issueCertificate } from '@synod/transport-ws/certifica
 import { Agent, getGlobalDispatcher, request, setGlobalDispatcher } from 'undici';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';
-import { proxy } from '../src/fetch/proxy/index.js';
 import { balance } from '../src/fetch/undici.js';
+import { proxyWithoutOrigin } from './fronts.js';
 
 const authority = createAuthority({ name: 'test', days: 1 });
 const pair = issueCertificate(authority, { dnsNames: ['api.test'], ipAddresses: ['127.0.0.1'], days: 1 });
@@ -23,7 +23,7 @@ afterAll(() => setGlobalDispatcher(previous));
 const clients = {
   balancedFetch: (url: string) => readerOf(balancedFetch([url])('/')),
   idleTimeoutMs: (url: string) => readerOf(balancedFetch([url], { idleTimeoutMs: 60_000 })('/')),
-  proxy: (url: string) => readerOf(proxy(balancedFetch([url]), new Request('http://front/'))),
+  proxy: (url: string) => readerOf(proxyWithoutOrigin(balancedFetch([url]), new Request('http://front/'))),
   interceptor: async (url: string) => {
     const { body } = await request('http://service/', { dispatcher: agent.compose(balance([url])) });
     body.on('error', () => {});

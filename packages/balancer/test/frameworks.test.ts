@@ -18,7 +18,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { type BalancedFetch, balancedFetch } from '../src/fetch/index.js';
 import { allowWebSockets, proxy, proxyNode } from '../src/fetch/proxy/index.js';
-import { ask } from './fronts.js';
+import { ask, proxyWithoutOrigin } from './fronts.js';
 import { asyncServer, serve } from './reporting-front.js';
 
 // Hono's server replaces these globals, which other test files share.
@@ -98,7 +98,9 @@ const fronts: Record<string, (upstream: BalancedFetch) => Server | Promise<Serve
   },
   'Hono with proxy': (upstream) => {
     const app = honoApp().use(honoCors({ origin: origins }));
-    return asyncServer(getRequestListener(app.all('*', (c) => proxy(upstream, c.req.raw)).fetch));
+    return asyncServer(
+      getRequestListener(app.all('*', (c) => proxyWithoutOrigin(upstream, c.req.raw)).fetch),
+    );
   },
   'Hono with proxyNode': (upstream) => {
     const app = honoApp().all('*', async (c) => {
@@ -183,29 +185,37 @@ it('a body that Express has decompressed is forwarded without its encoding', asy
   );
 });
 
+it("Express's compression does not hold back the events of a stream", async () => {
+  const events = createServer((_, response) => {
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write('data: 1\n\n');
+  });
+  const upstream = balancedFetch([await serve(events)]);
+  const app = express().use(compression(), (request, response) => proxyNode(upstream, request, response));
+  const { headers, body } = await fetch(await serve(createServer(app)));
+  const first = await body?.getReader().read();
+  expect([headers.get('content-encoding'), new TextDecoder().decode(first?.value)]).toEqual([
+    'gzip',
+    'data: 1\n\n',
+  ]);
+});
+
 describe('a whole URL as the target, in Hono', () => {
   async function forwardedBy(options?: Parameters<typeof proxy>[2]) {
     const echo = createServer(({ headers }, response) =>
       response.end(`${headers['x-forwarded-proto']}://${headers['x-forwarded-host']}`),
     );
     const upstream = balancedFetch([await serve(echo)]);
-    let checked: string | undefined;
-    const app = new Hono().all('*', (c) => {
-      checked = new URL(c.req.url).origin;
-      return proxy(upstream, c.req.raw, options);
-    });
+    const app = new Hono()
+      .all('*', (c) => proxy(upstream, c.req.raw, options))
+      .onError((error, c) => c.text(error.message, 500));
     const front = await serve(asyncServer(getRequestListener(app.fetch)));
-    const { body } = await ask(front, { path: 'https://chosen.example/' });
-    return { checked, received: String(body) };
+    return String((await ask(front, { path: 'https://chosen.example/' })).body);
   }
 
-  it('gives the server the origin that the application could check', async () => {
-    const origin = 'https://chosen.example';
-    expect(await forwardedBy()).toEqual({ checked: origin, received: origin });
-  });
-
-  it('does not change an origin that the application declares', async () => {
+  it('chooses no origin for the server', async () => {
     const headers = { 'x-forwarded-proto': 'http', 'x-forwarded-host': 'shop.example' };
-    expect((await forwardedBy({ headers })).received).toBe('http://shop.example');
+    expect(await forwardedBy({ headers })).toBe('http://shop.example');
+    expect(await forwardedBy({ trustsForwarded: true })).toBe('undefined://undefined');
+    expect(await forwardedBy()).toContain('lacks x-forwarded-host and x-forwarded-proto');
   });
 });

@@ -14,6 +14,16 @@ export interface Received {
   readonly isComplete: boolean;
 }
 
+/** Calls `proxy` for a front that tells its servers no origin, unless the options do. */
+export function proxyWithoutOrigin(
+  upstream: BalancedFetch,
+  request: Request,
+  options: ProxyOptions = {},
+): Promise<Response> {
+  const headers = { 'x-forwarded-host': null, 'x-forwarded-proto': null, ...options.headers };
+  return proxy(upstream, request, { ...options, headers });
+}
+
 /** Returns the listener of a server that forwards each request with `proxyNode`, or as a `Request` with `proxy`. */
 export function listenerOf(
   form: 'proxy' | 'proxyNode',
@@ -35,7 +45,11 @@ export function listenerOf(
     });
     // The signal of a `Request` follows another one only while that request has not been garbage-collected.
     outgoing.on('close', () => request);
-    const { status, headers, body } = await proxy(upstream, request, options);
+    const origin = { 'x-forwarded-host': incoming.headers.host, 'x-forwarded-proto': 'http' };
+    const { status, headers, body } = await proxy(upstream, request, {
+      ...options,
+      headers: { ...origin, ...options?.headers },
+    });
     outgoing.writeHead(status, [...headers].flat()).write(Buffer.alloc(0));
     await pipeline(body ?? [], outgoing).catch(() => {});
   };

@@ -163,7 +163,7 @@ const proxyProgram = `
   const upstream = balancedFetch([url]);
   createServer(async (request, response) => {
     if (form === 'proxyNode') await proxyNode(upstream, request, response);
-    else await pipeline((await proxy(upstream, new Request('http://front' + request.url))).body, response);
+    else await pipeline((await proxy(upstream, new Request('http://front' + request.url), { trustsForwarded: true })).body, response);
   }).listen(port, '127.0.0.1', () => console.log('ready'));`;
 
 for (const form of ['proxyNode', 'proxy'])

@@ -1,13 +1,16 @@
 import { once } from 'node:events';
 import * as http from 'node:http';
 import { connect } from 'node:net';
-import { buffer } from 'node:stream/consumers';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buffer, text } from 'node:stream/consumers';
 import { gunzipSync, gzipSync, zstdCompressSync } from 'node:zlib';
+import { Agent, getGlobalDispatcher, interceptors, setGlobalDispatcher } from 'undici';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type BalancedFetchOptions, balancedFetch } from '../src/fetch/index.js';
-import { type ProxyOptions, proxy, proxyNode } from '../src/fetch/proxy/index.js';
+import { type ProxyOptions, type ProxyReport, proxy, proxyNode } from '../src/fetch/proxy/index.js';
 import { EndpointHealth } from '../src/index.js';
-import { ask, listen, listenerOf } from './fronts.js';
+import { ask, listen, listenerOf, proxyWithoutOrigin } from './fronts.js';
 import { type RequestHandler, startServers, status, type TestServer } from './servers.js';
 
 let a: TestServer;
@@ -135,6 +138,26 @@ describe.each([
     const { headers } = await echoed(url, { headers: sent });
     expect(JSON.stringify(headers)).not.toContain('forged');
     expect(headers).toMatchObject({ 'x-user': 'ada', api_key: 'kept' });
+  });
+
+  it('refuses a Host out of which a server could read another name', async () => {
+    const { url } = await start();
+    const statusFor = async (host: string) => (await ask(url, { headers: { host } })).status;
+    // No `Request` can be made of a URL with a user.
+    const unclear = ['a.example,b.example', 'a.example/b', '%61.example', 'a.example?b', 'a.example#b'];
+    if (form === 'proxyNode') unclear.push('a.example:80@b.example', 'a b', ':80', 'a:b', '[::1');
+    for (const host of unclear) expect(await statusFor(host), host).toBe(400);
+    expect(a.requests).toEqual([]);
+    for (const host of ['A-1.example.', 'my_service:8000', '127.0.0.1:1', '[::1]:80'])
+      expect(await statusFor(host), host).toBe(200);
+  });
+
+  it('passes a redirect on, even if the global dispatcher follows redirects', async () => {
+    const previous = getGlobalDispatcher();
+    setGlobalDispatcher(new Agent().compose(interceptors.redirect({ maxRedirections: 5 })));
+    onTestFinished(() => setGlobalDispatcher(previous));
+    a.handler = (_, response) => void response.writeHead(302, { location: b.url }).end();
+    expect([(await ask((await start()).url)).status, b.requests]).toEqual([302, []]);
   });
 
   it('refuses two spellings of a header only if their values differ', async () => {
@@ -329,6 +352,44 @@ describe('proxyNode', () => {
     await expect(once(socket, 'end')).rejects.toThrow('ECONNRESET');
   });
 
+  it.each([
+    ['1.1', ['102', '103', '200']],
+    ['1.0', ['200']],
+  ])('gives a client of HTTP/%s the statuses %o', async (version, statuses) => {
+    const { socket } = await start();
+    a.handler = (_, response) => {
+      response.writeProcessing();
+      response.writeInformation(103, { link: '</a.css>; rel=preload', 'proxy-authenticate': 'hop' });
+      response.end();
+    };
+    socket.write(`GET / HTTP/${version}\r\nhost: x\r\nconnection: close\r\n\r\n`);
+    const received = await text(socket);
+    expect(received.match(/(?<=HTTP\/1.1 )\d+/g)).toEqual(statuses);
+    expect([received.includes('a.css'), received.includes('hop')]).toEqual([version === '1.1', false]);
+  });
+
+  it('forwards no request without the address of its client, who has reset the connection', async () => {
+    const upstream = balancedFetch([a.url]);
+    const { promise, resolve } = Promise.withResolvers<ProxyReport>();
+    const url = await listen((request, response) => {
+      // The reset arrives before Node reads from the socket again.
+      socket.resetAndDestroy();
+      void proxyNode(upstream, request, response).then(resolve);
+    }, closing.signal);
+    const socket = connect(Number(new URL(url).port), '127.0.0.1');
+    socket.write('DELETE / HTTP/1.1\r\nhost: x\r\n\r\n');
+    expect(await promise).toMatchObject({ outcome: 'abandoned', status: 499, attempts: [] });
+  });
+
+  it.skipIf(process.platform === 'win32')('serves a Unix socket, whose clients have no address', async () => {
+    a.handler = echo;
+    const socketPath = join(tmpdir(), `synod-${crypto.randomUUID()}`);
+    const front = http.createServer(listenerOf('proxyNode', balancedFetch([a.url])));
+    await once(front.listen({ path: socketPath, signal: closing.signal }), 'listening');
+    const { headers } = await echoed('http://front/', { socketPath });
+    expect([headers['x-forwarded-host'], headers['x-forwarded-for']]).toEqual(['front', undefined]);
+  });
+
   it('ends the pipelined requests of a client that leaves', async () => {
     const { socket, upstream } = await start();
     a.handler = (_, response) => void response.write('1');
@@ -424,7 +485,7 @@ it('proxy keeps a whole body for a slow client if the server closes its idle con
   const body = Buffer.alloc(256 * 1024);
   a.handler = ({ socket }, response) => void response.end(body, () => socket.end());
   const upstream = balancedFetch([a.url]);
-  const response = await proxy(upstream, new Request('http://front/'));
+  const response = await proxyWithoutOrigin(upstream, new Request('http://front/'));
   await expect.poll(() => upstream.balancer.status()[0]?.inFlight).toBe(0);
   expect((await response.arrayBuffer()).byteLength).toBe(body.length);
 });
@@ -435,7 +496,7 @@ it('proxy frees the server of a client that reads nothing for a minute, but not 
   const cancel = vi.fn();
   const endless = new ReadableStream({ pull: (stream) => stream.enqueue(new Uint8Array(1024)), cancel });
   const upstream = balancedFetch([a.url], { fetch: async () => new Response(endless) });
-  const reader = (await proxy(upstream, new Request('http://front/'))).body?.getReader();
+  const reader = (await proxyWithoutOrigin(upstream, new Request('http://front/'))).body?.getReader();
   for (let reads = 0; reads < 3; reads++) {
     await vi.advanceTimersByTimeAsync(59_000);
     await reader?.read();
@@ -453,17 +514,35 @@ it('proxy stops reading a body that a middleware has made longer than its Conten
     pull: (stream) => (++parts < 20 ? stream.enqueue(mebibyte) : stream.close()),
   });
   const init = { method: 'PUT', headers: { 'content-length': '100' }, body, duplex: 'half' } as const;
-  expect((await proxy(balancedFetch([a.url]), new Request('http://front/', init))).status).toBe(400);
+  expect((await proxyWithoutOrigin(balancedFetch([a.url]), new Request('http://front/', init))).status).toBe(
+    400,
+  );
   expect(parts).toBeLessThan(10);
 });
 
 it.each([
+  ['shorter', 'x'],
+  ['missing', null],
+])('proxy refuses a body that is %s, although the request has kept its Content-Length', async (_, body) => {
+  const request = new Request('http://front/', { method: 'PUT', headers: { 'content-length': '100' }, body });
+  const response = await proxyWithoutOrigin(balancedFetch([a.url]), request);
+  expect([response.status, await response.text(), a.requests]).toEqual([
+    400,
+    expect.stringContaining('Content-Length'),
+    [],
+  ]);
+});
+
+it.each([
   [{ header: {} }, 'did you mean headers'],
-  [{ key: 'k' }, 'sticky'],
+  [{ key: 'k', trustsForwarded: true }, 'sticky'],
   [{ body: {} }, 'a string or bytes'],
   [{ headers: new Headers() }, 'must be an object'],
   [{ headers: { 'Content-Length': '1' } }, 'the proxy controls'],
-  [{}, 'has already been read'],
+  [{}, 'lacks x-forwarded-host and x-forwarded-proto'],
+  [{ headers: { 'X-Forwarded-Host': 'shop.example' }, trustsForwarded: false }, 'lacks x-forwarded-proto,'],
+  [{ headers: { 'X-Forwarded-Host': null, 'x-forwarded-proto': undefined } }, 'has already been read'],
+  [{ trustsForwarded: true }, 'has already been read'],
 ])('proxy refuses %o for a request whose body was read', async (options, message) => {
   const request = new Request('http://front/', { method: 'POST', body: '{}' });
   await request.json();

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { BalancedFetchOptions } from '../src/fetch/index.js';
-import { proxy } from '../src/fetch/proxy/index.js';
+import { proxyWithoutOrigin } from './fronts.js';
 import { startFront } from './reporting-front.js';
 
 describe.each(['balancedFetch', 'proxy'])('with %s', (form) => {
@@ -18,7 +18,9 @@ describe.each(['balancedFetch', 'proxy'])('with %s', (form) => {
     });
     const send = async (init?: RequestInit) => {
       const sent =
-        form === 'proxy' ? proxy(upstream, new Request('http://front/', init)) : upstream('/', init);
+        form === 'proxy'
+          ? proxyWithoutOrigin(upstream, new Request('http://front/', init))
+          : upstream('/', init);
       return await sent.then(
         (response) => (response.ok ? response.text() : 'failed'),
         () => 'failed',

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import * as undici from 'undici';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { balancedFetch } from '../src/fetch/index.js';
-import { proxy } from '../src/fetch/proxy/index.js';
+import { proxyWithoutOrigin } from './fronts.js';
 import { intercept, twoServers } from './intercepted.js';
 
 const streams = {
@@ -78,7 +78,9 @@ it('the retries of a global dispatcher repeat no write of balancedFetch or of th
   a.handler = (_, response) => void response.destroy();
   const client = balancedFetch([a.url]);
   await expect(client('/', { method: 'DELETE' })).rejects.toThrow();
-  expect((await proxy(client, new Request('http://front/', { method: 'DELETE' }))).status).toBe(502);
+  expect((await proxyWithoutOrigin(client, new Request('http://front/', { method: 'DELETE' }))).status).toBe(
+    502,
+  );
   expect(a.requests).toEqual(['DELETE /', 'DELETE /']);
 });
 
@@ -90,5 +92,8 @@ it("a global dispatcher that repeats a request cannot send the proxy's long body
   const lengths: number[] = [];
   a.handler = (_, response, body) => void response.end(String(lengths.push(body.length)));
   const request = new Request('http://front/', { method: 'PUT', body: 'x'.repeat(2 ** 21) });
-  expect([(await proxy(balancedFetch([a.url]), request)).ok, lengths]).toEqual([false, [2 ** 21]]);
+  expect([(await proxyWithoutOrigin(balancedFetch([a.url]), request)).ok, lengths]).toEqual([
+    false,
+    [2 ** 21],
+  ]);
 });

@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { createAuthority, issueCertificate } from '@synod/transport-ws/certificates';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -116,6 +116,33 @@ describe('a WebSocket', () => {
     expect(upstream.balancer.status()[0]?.inFlight).toBe(0);
   });
 
+  it.each(['client', 'server'])('ends if its %s takes nothing for a minute', async (side) => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { a, url, upstream, nextReport, failures } = await startFront();
+    const client = dial(url, handshake);
+    const server = await nextUpgrade(a);
+    server.write(switching);
+    await once(client, 'data');
+    const [reader, writer] = side === 'client' ? [client, server] : [server, client];
+    reader.pause();
+    writer.write(Buffer.alloc(2 ** 25));
+    const reported = nextReport().then(() => true);
+    while (!(await Promise.race([reported, nextTurn(false)]))) await vi.advanceTimersByTimeAsync(10_000);
+    expect([upstream.balancer.status()[0]?.inFlight, failures()]).toEqual([0, 0]);
+  });
+
+  it('may be quiet for long after its client has caught up', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { a, url } = await startFront();
+    echoOn(a);
+    const socket = await open(url, { perMessageDeflate: false });
+    await echoOf(socket, Buffer.alloc(2 ** 23));
+    await vi.advanceTimersByTimeAsync(120_000);
+    expect(String(await echoOf(socket, 'here'))).toBe('here');
+  });
+
   it('keeps its server from closing only until the result of allowWebSockets is called', async () => {
     const { a, url, front, closeWebSockets } = await startFront();
     echoOn(a);
@@ -212,6 +239,14 @@ it.each([
   });
   const answer = await ask(url, { method, headers: { connection: 'upgrade', upgrade } }, body);
   expect(String(answer.body)).toBe(`undefined ${body ?? ''}`);
+});
+
+it("an upgrade with a body gets 400 if another server passes it on, as Fastify's second one does", async () => {
+  const { front } = await startFront();
+  const second = createServer().on('upgrade', (...upgrade) => front.emit('upgrade', ...upgrade));
+  const head =
+    'POST / HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: h2c\r\ncontent-length: 2\r\n\r\n';
+  expect(await text(dial(await serve(second), head))).toMatch(/^HTTP\/1.1 400/);
 });
 
 it('allowWebSockets refuses another listener for upgrade, and anything but a server', () => {

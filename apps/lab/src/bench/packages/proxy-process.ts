@@ -19,7 +19,8 @@ const loadPeer = createRequire(path.resolve('package.json'));
 const proxies = {
   proxy() {
     const upstream = balancedFetch([target]);
-    return serveHono(({ raw }) => proxy(upstream, raw));
+    const headers = { 'x-forwarded-host': `${address.host}:${port}`, 'x-forwarded-proto': 'http' };
+    return serveHono(({ raw }) => proxy(upstream, raw, { headers }));
   },
   async proxyNode() {
     const upstream = balancedFetch([target]);

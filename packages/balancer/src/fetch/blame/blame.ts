@@ -1,6 +1,6 @@
 /**
  * Decides whose fault the end of an attempt is. Other files only collect facts. Health, retries, the proxy's status and
- * its report all use this one result. What a caller or a client of the proxy does gets no server ejected.
+ * its report all use this one result. A caller's mistakes and a client's slowness get no server ejected.
  */
 import type { Outcome } from '../../pick.js';
 import type { Upload } from '../bodies/upload.js';

@@ -49,7 +49,7 @@ export function dispatchSender(
 class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
   readonly result: Promise<AttemptResult<Answer>>;
   readonly exchange: Exchange;
-  readonly #method: string;
+  readonly #request: ForwardedRequest;
   #body: BodyBuffer;
   readonly #awaitsFirstByte: boolean;
   readonly #timers: AttemptTimers | undefined;
@@ -74,6 +74,8 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
       headers,
       body,
       upgrade: request.isHandshake ? 'websocket' : undefined,
+      // A redirect is for the client, even if the global dispatcher has an `interceptors.redirect()`.
+      maxRedirections: 0,
       // The user's limits replace those of undici, which are five minutes.
       headersTimeout: (attemptTimeoutMs ?? firstByteTimeoutMs) === undefined ? undefined : 0,
       bodyTimeout: idleTimeoutMs === undefined ? undefined : 0,
@@ -83,7 +85,7 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
     this.result = new Promise((resolve) => {
       this.#settle = resolve;
     });
-    this.#method = method;
+    this.#request = request;
     this.#awaitsFirstByte = awaitsFirstByte;
     this.exchange = new Exchange(request, choice, settings, {
       signal,
@@ -133,11 +135,14 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
   }
 
   onResponseStart(_: Controller, status: number, headers: HeaderRecord, statusText = ''): void {
-    if (status < 200) return;
+    if (status < 200) {
+      if (!this.#isOver) this.#request.client.inform?.(status, headers);
+      return;
+    }
     this.#timers?.statusReceived();
     this.#answer = { status, statusText: sendableText(statusText), headers, body: this.#body };
     // A dispatcher may wait for the body that the `Content-Length` of a 304 announces.
-    if (isBodiless(this.#method, status)) this.ended('success');
+    if (isBodiless(this.#request.method, status)) this.ended('success');
     else if (!this.#awaitsFirstByte || this.exchange.hasFailingStatus) this.#begin();
   }
 

@@ -12,7 +12,7 @@ import { type Answer, ownAnswer } from './answer.js';
 import { ClientBody } from './client-body.js';
 import { dispatchSender, usableDispatcher } from './dispatched-attempt.js';
 import { refusalOfFetch, sendWithFetch } from './fetched-attempt.js';
-import { forwardedHeaders } from './forwarded-headers.js';
+import { forwardedHeaders, hasClearHost } from './forwarded-headers.js';
 import type { ClientRequest, ForwardedBody, ForwardedRequest, ProxyOptions } from './forwarded-request.js';
 import { hasUnknownCoding, withoutHopByHop } from './hop-by-hop.js';
 import { forwardedPath, locationAtFront } from './paths.js';
@@ -37,6 +37,8 @@ export async function forward(
   const { method, signal, isHandshake } = client;
   const path = forwardedPath(client.target, options.path);
   if (path === undefined) return ownAnswer(400, 'send a path without a host, dot segments, backslashes or #');
+  if (!hasClearHost(client))
+    return ownAnswer(400, 'send one host: a name or an address, with at most a port');
   const headers = forwardedHeaders(client, options);
   if (headers === undefined)
     return ownAnswer(400, 'two headers differ only in the punctuation of their names');
@@ -47,13 +49,14 @@ export async function forward(
   let body: ForwardedBody | undefined;
   if (source instanceof ClientBody) {
     trace.body = source;
-    body = await source.read(client.headers['content-length']).catch(() => undefined);
+    body = await source.read().catch(() => undefined);
     if (body === undefined) return answerToClientsFault(signal, source);
   } else body = source;
   const upload = body !== null && Symbol.asyncIterator in body ? trace.body : undefined;
   if (upload !== undefined) headers['content-length'] = client.headers['content-length'];
   const isRepeatable = options.isIdempotent ?? safeMethods.has(method);
   const request: ForwardedRequest = {
+    client,
     method,
     path,
     headers,
@@ -115,7 +118,7 @@ function sourceOfBody(
       'the body of the request has already been read: pass it as the option body, or call the proxy before any body parser',
     );
   if (reader === 'none') return null;
-  return reader === 'lost' ? reader : new ClientBody(reader);
+  return reader === 'lost' ? reader : new ClientBody(reader, client.headers['content-length']);
 }
 
 function hasRejected(promise: Promise<unknown>): Promise<boolean> {
@@ -146,5 +149,9 @@ function passedOn(answer: Answer, server: ServerEndpoint | undefined): Answer {
 
 function answerToClientsFault(signal: AbortSignal, body: ClientBody | undefined): Answer {
   if (signal.aborted) return ownAnswer(isTimeout(signal.reason) ? 504 : 499);
-  return ownAnswer(body?.hasTimedOut ? 408 : 400);
+  if (body?.hasTimedOut) return ownAnswer(408);
+  return ownAnswer(
+    400,
+    body?.hasFailed ? 'the body has broken, or is shorter than its Content-Length' : undefined,
+  );
 }

@@ -13,6 +13,18 @@ import { hopByHop } from './hop-by-hop.js';
 const ownHeaders = /^(host$|expect$|content-length$|proxy$|http2-settings$|__proto__$|:)/;
 const ownAndForwardingHeaders = new RegExp(`${ownHeaders.source}|^(forwarded$|x-forwarded-|x-real-ip$)`);
 const unusualSpelling = /[^a-z\d-]/;
+/** A name or an IP address, with at most a port. The empty value stands for no host (RFC 9112 §3.2). */
+const hostAndPort = /^(([\w.~-]+|\[[\da-f:.]+\])(:\d*)?)?$/i;
+
+/**
+ * Returns whether a server will read the same host out of a request as the application has. That is not so for a `Host`
+ * such as `a:80@b`, or for one that differs from the `:authority` of HTTP/2 (RFC 9113 §8.3.1).
+ */
+export function hasClearHost({ host, headers }: ClientRequest): boolean {
+  const header = String(headers.host ?? host ?? '');
+  if (!hostAndPort.test(header)) return false;
+  return host === undefined || host === header || host.toLowerCase() === header.toLowerCase();
+}
 
 /**
  * Returns the headers for a server, without `Host` and `Content-Length`, unless the options set a host. Returns

@@ -2,6 +2,7 @@
 import { InvalidArgumentError } from '@synod/core';
 import { describeValue, parseChoice, parseKnown, parseObject, parseString } from '@synod/core/toolkit';
 import { isBinary } from '../bodies/binary.js';
+import type { HeaderRecord } from './answer.js';
 import type { ClientBody, ReadChunk } from './client-body.js';
 import { hopByHop } from './hop-by-hop.js';
 
@@ -21,7 +22,8 @@ export interface ProxyOptions {
   readonly path?: string | undefined;
   /**
    * Headers that replace those of the client, also if it spells `x-user` as `x_user`. `null` or `undefined` removes a
-   * header. Default: none.
+   * header. For `proxy`, it must name `X-Forwarded-Host` and `X-Forwarded-Proto`, unless `trustsForwarded` is set.
+   * Default: none.
    */
   readonly headers?: Readonly<Record<string, string | null | undefined>> | undefined;
   /**
@@ -51,9 +53,9 @@ export interface ClientRequest {
   /** The target that the client has sent, before a router removed the path of its mount. */
   readonly originalTarget: string;
   readonly headers: Readonly<RequestHeaders>;
+  /** The host that it asks for. Like its scheme and its IP address, it is set only if the API shows the connection. */
   readonly host: string | undefined;
-  readonly protocol: string;
-  /** IP address of the client, if the API reveals it. */
+  readonly protocol: string | undefined;
   readonly address: string | undefined;
   /** Aborted when the client has left. */
   readonly signal: AbortSignal;
@@ -64,10 +66,13 @@ export interface ClientRequest {
    * or the API cannot hold it.
    */
   openBody(): ReadChunk | 'none' | 'used' | 'lost';
+  /** Sends an informational response (1xx), if the API can. Never throws. */
+  inform?(status: number, headers: HeaderRecord): void;
 }
 
 /** The request for a server. */
 export interface ForwardedRequest {
+  readonly client: ClientRequest;
   readonly method: string;
   readonly path: string;
   readonly headers: RequestHeaders;

@@ -5,6 +5,7 @@ import type { BodySink } from '../bodies/body-buffer.js';
 import { IdleTimer } from '../time-limits.js';
 import { type Answer, type HeaderRecord, ownAnswer } from './answer.js';
 import { clientSilenceMsMax } from './client-body.js';
+import { withoutHopByHop } from './hop-by-hop.js';
 import type { ProxyReport, Trace } from './report.js';
 import { tunnel } from './web-sockets.js';
 
@@ -29,6 +30,21 @@ const listHeaders = new Set([
   'x-robots-tag',
 ]);
 
+/** Informational responses cannot be paused, so they are dropped while this many bytes wait for the client. */
+const unsentBytesMax = 64 * 1024;
+
+/** Passes an informational response (1xx) on, if the client can get it. HTTP/1.0 has none (RFC 9110 §15.2). */
+export function writeInformation(status: number, headers: HeaderRecord, response: ServerResponse): void {
+  if (response.headersSent || response.req?.httpVersion === '1.0' || response.writableLength > unsentBytesMax)
+    return;
+  const { 'content-length': _, ...kept } = withoutHopByHop(headers);
+  try {
+    response.writeInformation(status, isHttp2(response) ? inSingleLines(kept) : kept);
+  } catch {
+    // The final response does not depend on it.
+  }
+}
+
 /**
  * Writes an answer, and returns how that has ended. Returns a promise if the body is still arriving.
  *
@@ -52,7 +68,8 @@ export function writeAnswer(
     body.cancel();
     for (const name in answer.headers) response.removeHeader(name);
     const failure = ownAnswer(502);
-    response.writeHead(502, failure.statusText, failure.headers).end(failure.body.whole());
+    writeHead(failure, response);
+    response.end(failure.body.whole());
     return 'failed';
   }
   if (socket !== undefined) return tunnel(response, socket, body, trace);
@@ -67,7 +84,8 @@ export function writeAnswer(
 function writeHead({ status, statusText, headers }: Answer, response: ServerResponse): boolean {
   try {
     addListsOfMiddleware(headers, response);
-    if (statusText === '' || response.req?.httpVersionMajor > 1) response.writeHead(status, headers);
+    if (isHttp2(response)) response.writeHead(status, inSingleLines(headers));
+    else if (statusText === '') response.writeHead(status, headers);
     else response.writeHead(status, statusText, headers);
     return true;
   } catch {
@@ -82,6 +100,17 @@ function addListsOfMiddleware(headers: HeaderRecord, response: ServerResponse): 
     // One line, because some caches read only the last line of `Vary`. Cookies cannot be joined.
     headers[name] = name === 'set-cookie' ? values : [...new Set(values)].join(', ');
   }
+}
+
+function isHttp2(response: ServerResponse): boolean {
+  return response.req?.httpVersionMajor > 1;
+}
+
+/** Node's HTTP/2 refuses a second line of many headers. One line means the same, except for cookies (RFC 9110 §5.3). */
+function inSingleLines(headers: HeaderRecord): HeaderRecord {
+  for (const [name, value] of Object.entries(headers))
+    if (Array.isArray(value) && name !== 'set-cookie') headers[name] = [...new Set(value)].join(', ');
+  return headers;
 }
 
 /** Writes a body while it arrives. */
@@ -108,7 +137,7 @@ function stream(
         return false;
       }
       trace.responseBytes += chunk.length;
-      const wantsMore = response.write(chunk);
+      const wantsMore = writeNow(response, chunk);
       if (!wantsMore) unread.start();
       return wantsMore;
     },
@@ -128,13 +157,20 @@ function stream(
     body.flow(sink);
   });
   // This sends the headers. `flushHeaders` would change their bytes above 127.
-  response.write(new Uint8Array(0));
+  writeNow(response, new Uint8Array(0));
   const stopListening = onAbort(signal, leave);
   body.flow(sink);
   return promise.finally(() => {
     stopListening();
     unread.stop();
   });
+}
+
+/** Express's `compression()` holds back the parts of a body, such as events, until its method `flush` is called. */
+function writeNow(response: ServerResponse & { flush?(): void }, chunk: Uint8Array): boolean {
+  const wantsMore = response.write(chunk);
+  response.flush?.();
+  return wantsMore;
 }
 
 /** Ends a response. If the client does not take its last bytes, closes the connection. */
@@ -157,7 +193,5 @@ function breakOff(response: ServerResponse, { headers }: Answer): void {
     // Only a TCP socket can be reset.
   }
   // Without an error, HTTP/2 would end the stream normally.
-  response.destroy(
-    response.req?.httpVersionMajor > 1 ? new Error('the body of the response broke') : undefined,
-  );
+  response.destroy(isHttp2(response) ? new Error('the body of the response broke') : undefined);
 }

@@ -1,5 +1,6 @@
 /** The proxy for Node's HTTP server, and for frameworks that expose its request and response. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
 import { InvalidArgumentError } from '@synod/core';
 import { deferred, describeValue, onAbort } from '@synod/core/toolkit';
 import type { BalancedFetch } from '../balanced-fetch.js';
@@ -12,6 +13,7 @@ import { type ProxyReport, Trace } from './report.js';
 /**
  * Forwards a request to one of the servers, and writes the response. Failures get the same statuses as with `proxy`. If
  * the response's body breaks, so does the client's connection. After `allowWebSockets`, it also passes WebSockets.
+ * Informational responses, such as 103, are passed on too.
  *
  * @param upstream - A result of `balancedFetch`, with the servers and the settings.
  * @returns A report for the access log, when the response or the WebSocket has ended or broken, or the client has left.
@@ -28,16 +30,26 @@ import { type ProxyReport, Trace } from './report.js';
  */
 export async function proxyNode(
   upstream: BalancedFetch,
-  request: IncomingMessage,
-  response: ServerResponse,
+  request: IncomingMessage | Http2ServerRequest,
+  response: ServerResponse | Http2ServerResponse,
   options: ProxyOptions = noOptions,
 ): Promise<ProxyReport> {
   checkProxyOptions(options);
   if (typeof request?.socket?.once !== 'function' || typeof response?.writeHead !== 'function')
     throw new InvalidArgumentError(
-      `request is ${describeValue(request)} and response is ${describeValue(response)}: they must be those of node:http, such as request.raw and reply.raw in Fastify`,
+      `request is ${describeValue(request)} and response is ${describeValue(response)}: they must be those of node:http or node:http2, such as request.raw and reply.raw in Fastify`,
     );
-  const client = new NodeRequest(request);
+  // The two APIs have the same members, except where the code asks for the version of HTTP.
+  return await answerClient(upstream, request as IncomingMessage, response as ServerResponse, options);
+}
+
+async function answerClient(
+  upstream: BalancedFetch,
+  request: IncomingMessage,
+  response: ServerResponse,
+  options: ProxyOptions,
+): Promise<ProxyReport> {
+  const client = new NodeRequest(request, response);
   const trace = new Trace();
   try {
     if (response.socket === null && !response.writableEnded) await turnOf(response, client.signal);

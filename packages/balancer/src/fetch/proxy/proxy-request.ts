@@ -10,19 +10,27 @@ import { Trace } from './report.js';
 
 /**
  * Forwards a request to one of the servers, and returns the response as soon as it begins. If its body breaks later, the
- * stream fails. A `Request` does not show the client's address, so pass `X-Forwarded-For` in the option `headers`.
+ * stream fails.
+ *
+ * A `Request` does not show its connection, and a client can choose the scheme and host of its URL. So the option
+ * `headers` must set `X-Forwarded-Host` and `X-Forwarded-Proto`, or leave them out with `null`, unless `trustsForwarded`
+ * is set. `X-Forwarded-For` is not set either, unless you pass it there.
  *
  * @param upstream - A result of `balancedFetch`, with the servers and the settings.
  * @returns The server's response. Without one, the status is 503 if no server could take the request, 504 after a
  * timeout, 502 after another failure, 400, 415 or 501 if the request cannot be forwarded, 408 if its body pauses for a
  * minute, and 499 if the client has left.
- * @throws InvalidArgumentError when an argument is not valid, or the body has been read and the options have none.
+ * @throws InvalidArgumentError when an argument is not valid, the options say nothing about those two headers, or the
+ * body has been read and the options have none.
  * @example
  * ```ts
  * declare const request: Request;
  *
  * const upstream = balancedFetch(['http://10.0.0.1:8080', 'http://10.0.0.2:8080'], { sticky: { idleMs: 600_000 } });
- * const response = await proxy(upstream, request, { key: request.headers.get('x-conversation') });
+ * const response = await proxy(upstream, request, {
+ *   key: request.headers.get('x-conversation'),
+ *   headers: { 'x-forwarded-host': 'shop.example', 'x-forwarded-proto': 'https' },
+ * });
  * ```
  */
 export async function proxy(
@@ -32,6 +40,7 @@ export async function proxy(
 ): Promise<Response> {
   checkProxyOptions(options);
   const client = clientOf(request);
+  checkOriginIsDeclared(options);
   const answer = await forward(upstream, client, options, new Trace());
   // A `Response` cannot have such a status.
   if (answer.status <= 599) return responseOf(answer, client.method);
@@ -40,8 +49,8 @@ export async function proxy(
 }
 
 function clientOf(request: Request): ClientRequest {
-  const [, protocol, host, target] = /^(\w+):\/\/([^/]*)([^#]*)/.exec(request?.url) ?? [];
-  if (protocol === undefined || target === undefined)
+  const [, target] = /^\w+:\/\/[^/]*([^#]*)/.exec(request?.url) ?? [];
+  if (target === undefined)
     throw new InvalidArgumentError(
       `request is ${describeValue(request)}: it must be a Request, such as c.req.raw in Hono; for Node's request, use proxyNode`,
     );
@@ -52,13 +61,24 @@ function clientOf(request: Request): ClientRequest {
     target,
     originalTarget: target,
     headers,
-    host,
-    protocol,
+    host: undefined,
+    protocol: undefined,
     address: undefined,
     signal,
     isHandshake: false,
     openBody: () => openBody(request, headers),
   };
+}
+
+/** @throws InvalidArgumentError when the options do not say which host and scheme the servers are told. */
+function checkOriginIsDeclared({ headers = {}, trustsForwarded }: ProxyOptions): void {
+  if (trustsForwarded) return;
+  const names = Object.keys(headers).map((name) => name.toLowerCase());
+  const missing = ['x-forwarded-host', 'x-forwarded-proto'].filter((name) => !names.includes(name));
+  if (missing.length === 0) return;
+  throw new InvalidArgumentError(
+    `the option headers lacks ${missing.join(' and ')}, which proxy cannot take from a Request: pass headers such as { 'x-forwarded-host': 'shop.example', 'x-forwarded-proto': 'https' }, with null to send none, or set trustsForwarded behind a proxy of yours`,
+  );
 }
 
 function openBody(
@@ -69,7 +89,9 @@ function openBody(
     return Number(headers['content-length']) > 0 || 'transfer-encoding' in headers ? 'lost' : 'none';
   if (request.bodyUsed || request.body?.locked) return 'used';
   const reader = request.body?.getReader();
-  return reader === undefined ? 'none' : () => reader.read();
+  if (reader !== undefined) return () => reader.read();
+  // A copy of a request that has kept its length, but not its body, has ended early.
+  return Number(headers['content-length']) > 0 ? async () => ({}) : 'none';
 }
 
 function responseOf({ status, statusText, headers, body }: Answer, method: string): Response {
