@@ -14,7 +14,7 @@ import { asyncServer, serve } from './reporting-front.js';
 
 const guide = readFileSync(new URL('../../../docs/guide/balancer-front.md', import.meta.url), 'utf8');
 const [program = '', guarded = '', ...frameworks] = [...guide.matchAll(/^```js\n([\s\S]*?)^```/gm)].map(
-  ([, code]) => code,
+  ([, code = '']) => code,
 );
 
 afterEach(cleanUp);
@@ -203,13 +203,27 @@ it('the example of access control lets in only what it lists', async () => {
 });
 
 it.each([...frameworks.entries()])(
-  'the example of framework %i passes a write and a WebSocket',
+  "the example of framework %i passes a write with a middleware's header, and any WebSocket",
   async (_, code) => {
     const upstream = `import { balancedFetch } from '@synod/balancer/fetch';
     const upstream = balancedFetch(['http://10.0.0.1:8080']);`;
-    const { url } = await startFront(`${upstream}\n${code}`);
-    const write = { method: 'POST', headers: { 'content-type': 'application/json' } };
-    expect(String((await ask(url, write, '{}')).body)).toBe('2 undefined');
+    const withMiddleware = code
+      .replace(
+        'express();',
+        "$& app.use((request, _, next) => { request.headers['x-user'] = 'guest'; next(); });",
+      )
+      .replace(
+        'fastify();',
+        "$& app.addHook('onRequest', async (request) => { request.headers = { 'x-user': 'guest' }; });",
+      )
+      .replace(
+        'new Hono();',
+        "$& app.use((c, next) => { c.req.raw.headers.set('x-user', 'guest'); return next(); });",
+      );
+    const { url } = await startFront(`${upstream}\n${withMiddleware}`);
+    const write = { method: 'POST', headers: { 'content-type': 'application/json', 'x-user': 'admin' } };
+    expect(String((await ask(url, write, '{}')).body)).toBe('2 guest');
+    if (!code.includes('allowWebSockets')) return;
     const socket = new WebSocket(url).on('open', () => socket.send('hello'));
     expect(String((await once(socket, 'message'))[0])).toBe('hello');
     socket.terminate();
