@@ -48,7 +48,7 @@ export class NodeRequest implements ClientRequest {
   readonly originalTarget: string;
   readonly headers: ClientRequest['headers'];
   readonly host: string | undefined;
-  readonly protocol: string;
+  readonly protocol: ClientRequest['protocol'];
   readonly address: string | undefined;
   readonly signal: AbortSignal;
   readonly isHandshake: boolean;
