@@ -97,6 +97,11 @@ export type RuntimeRule =
    */
   | 'writes'
   /**
+   * The `now` of a custom state machine neither goes back nor stands still, and stays within the range of the clocks. A
+   * timer for a time of day fires at most once, and not before its time.
+   */
+  | 'time'
+  /**
    * Reads are not stale, and watches of keys miss no changes. A mirror (a client's local copy of keys) matches the
    * store at one revision. If it stays out of date, it reports that it is disconnected.
    */

@@ -4,6 +4,7 @@
  */
 import type * as synod from 'synod';
 import { bugsIn, type PlantedBug, withFaults } from '../bugs/planted-bug.js';
+import { timeBugs } from './time-bugs.js';
 
 /** Returns a function that defines bugs for the simulation of one product: the store or the state machine. */
 function bugsOf(product: 'store' | 'machine') {
@@ -233,7 +234,7 @@ const bugs: readonly PlantedBug[] = [
 ];
 
 /** All planted bugs, some with the kinds of faults that reveal them. */
-export const applicationBugs = withFaults(bugs, undefined, {
+export const applicationBugs = withFaults([...bugs, ...timeBugs], undefined, {
   'close-stops-renewing': ['shutdown'],
   'guard-always-holds': ['revoke'],
   'failed-job-gives-up': ['outage'],
