@@ -171,6 +171,24 @@ describe.each<EngineKind>(['raft', 'paxos'])('with %s', (engine) => {
     expect(await rung()).toMatchObject([{ name: 'delay' }, { name: 'soon', now: expect.closeTo(endMs, -2) }]);
   });
 
+  it('the diagnosis names a now that is ahead, until it is reset', async () => {
+    const { n2, run, jump } = await startPair();
+    const findings = async () =>
+      (await run(n2.explain())).findings.filter(({ code }) => code === 'TIME_AHEAD');
+    await jump(500);
+    expect(await findings()).toEqual([]);
+    await jump(hourMs);
+    expect(await findings()).toMatchObject([
+      {
+        nodes: ['n1'],
+        cause: expect.stringMatching(/3\d{3} s ahead/),
+        next: expect.stringContaining('resetNow'),
+      },
+    ]);
+    await run(n2.resetNow());
+    expect(await findings()).toEqual([]);
+  });
+
   it('resetNow keeps its time limit and signal without a leader', async () => {
     const { n1, n2, run } = await startPair();
     await n1.stop();

@@ -19,6 +19,7 @@ export type ProblemCode =
   | 'STATE_DIVERGED'
   | 'STORAGE_FULL'
   | 'STORE_NEAR_QUOTA'
+  | 'TIME_AHEAD'
   | 'WATCH_SLOW';
 
 /** Code of a finding. The troubleshooting guide explains each. The problem `STORAGE_FULL` is reported as `DISK_FULL`. */

@@ -39,7 +39,7 @@ export function differences(view: ClusterView, isTroubled: boolean): readonly (S
       ageMs: isClock ? steps[0]?.ageMs : youngestMs,
       cause,
       effect: isClock
-        ? 'Schedules, certificate checks and log timestamps use this clock; elections do not.'
+        ? "Schedules, certificate checks, log timestamps and a machine's now use this clock; elections do not."
         : 'What happens to a request can depend on which node gets it, and which one leads.',
       evidence: [
         ...groups.flatMap(({ value, ids }) => ids.map((node) => ({ node, fact: value }))),
