@@ -13,6 +13,8 @@ it.each([
   [false, 'new Date(0)'],
   [false, '(class extends Array {}).of(1, 2)'],
   [false, 'Object.defineProperty(new (class extends Date {})(0), "constructor", { value: Date })'],
+  [false, 'new (class extends Date { setTime() { throw new TypeError() } })(0)'],
+  [true, 'new (class extends Date { #zone; setZone(zone) { this.#zone = zone } })(0)'],
   [true, 'Object.create({ __proto__: null, inherited: 1 })'],
   [true, 'Object.assign(new Date(0), { zone: 9 })'],
   [true, '(class extends Array { total = 9 }).of(1, 2)'],

@@ -4,6 +4,7 @@
  * Returns whether an object has members besides the content of its built-in type. These are the data that a plain
  * object inherits, the fields of a date, and the fields and methods of a subclass. Methods count because they may read
  * private fields, which cannot be detected. A subclass without members, such as the `Date` of fake timers, has none.
+ * Nor has one that only overrides the setters of `Date`, as a read-only date does.
  *
  * @param value - A plain object, an array or a date, of any realm. The named properties of a plain array are ignored,
  * because finding them would take a pass over its elements.
@@ -15,7 +16,7 @@ export function hasExtraMembers(value: object): boolean {
   if (depthOf(prototype) === 1) return !Array.isArray(value) && Object.keys(value).length > 0;
   let count = countMembers(value) - (Array.isArray(value) ? value.length + 1 : 0);
   for (let each = prototype; depthOf(each) > 1; each = Object.getPrototypeOf(each))
-    count += countMembers(each);
+    count += countMembers(each) - countOverriddenSetters(each);
   return count !== 0;
 }
 
@@ -35,6 +36,13 @@ export function isOfSubclass(value: object): boolean {
 function depthOf(prototype: object): number {
   const parent: object | null = Object.getPrototypeOf(prototype);
   return parent === null ? 0 : 1 + depthOf(parent);
+}
+
+/** Among the built-in types here, only `Date` has methods whose names begin with `set`. */
+function countOverriddenSetters(prototype: object): number {
+  const parent: object = Object.getPrototypeOf(prototype);
+  return Object.getOwnPropertyNames(prototype).filter((name) => name.startsWith('set') && name in parent)
+    .length;
 }
 
 function countMembers(object: object): number {

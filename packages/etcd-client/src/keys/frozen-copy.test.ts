@@ -1,7 +1,10 @@
+import { isDeepStrictEqual } from 'node:util';
 import { getHeapStatistics } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { hasExtraMembers } from '@synod/core/toolkit';
 import { expect, it } from 'vitest';
 import { frozenCopy } from './frozen-copy.js';
+import { toJsonText } from './json-data.js';
 
 const create = () => ({
   rows: [{ n: 1 }],
@@ -27,6 +30,14 @@ it.each<[string, (value: ReturnType<typeof create>) => unknown]>([
   change(original);
   change(structuredClone(copy));
   expect(copy).toStrictEqual(create());
+});
+
+it('a frozen date passes for an ordinary one: in a comparison, a write, a command and a call', () => {
+  const date = frozenCopy(new Date(0));
+  expect(date.constructor).toBe(Date);
+  expect(isDeepStrictEqual(date, new Date(0))).toBe(true);
+  expect(toJsonText(date)).toBe('"1970-01-01T00:00:00.000Z"');
+  expect(hasExtraMembers(date)).toBe(false);
 });
 
 it('copies cycles, deep nesting and the objects of another realm', () => {

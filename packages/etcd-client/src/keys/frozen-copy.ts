@@ -11,26 +11,35 @@ const refusals = {
 };
 
 /**
+ * A date inherits these properties, because defining them on each one takes ten times as long as parsing it. Its
+ * `constructor` stays `Date`, so that it equals an ordinary date, and libraries make copies that they can change.
+ */
+class FrozenDate extends Date {}
+Object.defineProperties(FrozenDate.prototype, {
+  ...refusals.date,
+  constructor: { value: Date },
+});
+
+/**
  * Returns a copy whose plain objects, arrays, dates, maps and sets throw a `TypeError` when they are changed. The
  * original stays as it is, because a default or a part of a schema's output can belong to the application. Bytes and
  * instances of other classes can be neither frozen nor copied, and are shared with the original.
  */
 export function frozenCopy<Value>(value: Value): Value {
-  return deepCopy(value, freeze);
+  return deepCopy(value, true);
 }
 
 /** Like {@link frozenCopy}, but the copy can be changed. */
 export function mutableCopy<Value>(value: Value): Value {
-  return deepCopy(value, () => {});
+  return deepCopy(value, false);
 }
 
-/** @param finish - Called with each object of the copy, once it has its parts. */
-function deepCopy<Value>(value: Value, finish: (copy: object) => void): Value {
+function deepCopy<Value>(value: Value, isFrozen: boolean): Value {
   if (typeof value !== 'object' || value === null) return value;
   const copies = new Map<object, object>();
   const copyOf = (part: unknown): unknown => {
     if (typeof part !== 'object' || part === null) return part;
-    const copy = copies.get(part) ?? shallowCopy(part);
+    const copy = copies.get(part) ?? shallowCopy(part, isFrozen);
     if (copy !== undefined) copies.set(part, copy);
     return copy ?? part;
   };
@@ -42,16 +51,9 @@ function deepCopy<Value>(value: Value, finish: (copy: object) => void): Value {
     else if (isMap(original))
       for (const [key, part] of original) Map.prototype.set.call(copy, copyOf(key), copyOf(part));
     else if (isSet(original)) for (const part of original) Set.prototype.add.call(copy, copyOf(part));
-    finish(copy);
+    if (isFrozen) Object.freeze(copy);
   }
   return root as Value;
-}
-
-function freeze(copy: object): void {
-  if (isDate(copy)) Object.defineProperties(copy, refusals.date);
-  else if (isMap(copy)) Object.defineProperties(copy, refusals.map);
-  else if (isSet(copy)) Object.defineProperties(copy, refusals.set);
-  Object.freeze(copy);
 }
 
 /** Like {@link frozenCopy}, but faster, for a value that nobody else has yet and that consists of parsed JSON or bytes. */
@@ -64,16 +66,16 @@ export function freezeParsed<Value>(value: Value): Value {
 }
 
 /** The copy of a map or a set is still empty. */
-function shallowCopy(value: object): object | undefined {
+function shallowCopy(value: object, isFrozen: boolean): object | undefined {
   const prototype: object | null = Object.getPrototypeOf(value);
   if (prototype === Object.prototype) return compactCopy(value);
   if (Array.isArray(value) && Array.isArray(prototype)) return [...value];
   if (isPlainObject(value)) return Object.setPrototypeOf(compactCopy(value), prototype);
   const isSubclass = !isPlainObject(prototype);
   if (isSubclass) return undefined;
-  if (isDate(value)) return new Date(value);
-  if (isMap(value)) return new Map();
-  return isSet(value) ? new Set() : undefined;
+  if (isDate(value)) return isFrozen ? new FrozenDate(value) : new Date(value);
+  if (isMap(value)) return Object.defineProperties(new Map(), isFrozen ? refusals.map : {});
+  return isSet(value) ? Object.defineProperties(new Set(), isFrozen ? refusals.set : {}) : undefined;
 }
 
 function refusing(methods: readonly string[]): PropertyDescriptorMap {

@@ -1,7 +1,7 @@
 /** Which values JSON can hold without a loss. */
 import { isDate } from 'node:util/types';
 import { InvalidArgumentError } from '@synod/core';
-import { describeThrown, describeValue } from '@synod/core/toolkit';
+import { describeThrown, describeValue, hasExtraMembers } from '@synod/core/toolkit';
 
 /** Stands for a part of a schema's output that JSON cannot represent. */
 const notJson = '\0not JSON';
@@ -87,9 +87,8 @@ function isLost(holder: object, field: string, value: unknown): boolean {
 function remedyForInstance(holder: object, field: string, value: unknown): string | undefined {
   if (typeof value === 'string') {
     const given: unknown = Reflect.get(holder, field);
-    if (typeof given !== 'object' || !isDate(given)) return undefined;
-    const added = [...Object.keys(given), ...membersOfSubclasses(given)];
-    if (added.length === 0 || added.includes('toJSON')) return undefined;
+    if (typeof given !== 'object' || !isDate(given) || !hasExtraMembers(given)) return undefined;
+    if ([...Object.keys(given), ...membersOfSubclasses(given)].includes('toJSON')) return undefined;
     return 'it is more than a date, so give it its own toJSON, or pass new Date(date)';
   }
   if (typeof value !== 'object' || value === null || isPlainObject(value)) return undefined;
