@@ -146,7 +146,7 @@ function brokenRule(isRebuild, action, name, detail, database, triggerOrView) {
   if (is('PRAGMA') && (detail === null ? localPragmas.test(name) : !readingPragmas.test(name)))
     return `PRAGMA ${name} is refused, because it can make the nodes differ: remove it`;
   if (is('FUNCTION') && triggerOrView === null && unsafeFunctions.includes(detail)) return unsafeCall(detail);
-  if (!is('READ') && [name, detail].includes('replicated_results'))
+  if (!is('READ', 'ANALYZE') && [name, detail].includes('replicated_results'))
     return 'only the machine may change replicated_results: use a table of your own';
   if (is('DROP_TABLE', 'DROP_VTABLE') && !isRebuild)
     return 'only a rebuild may use DROP TABLE: write the migration as { rebuild: [...] }, or pass isRebuild';

@@ -117,6 +117,7 @@ describe('a transaction', () => {
       'ALTER TABLE places RENAME TO halls',
       sell,
       'ANALYZE',
+      'REINDEX',
       'PRAGMA user_version',
       'PRAGMA foreign_key_check',
       "SELECT name FROM pragma_table_info('shows')",
@@ -127,7 +128,7 @@ describe('a transaction', () => {
   });
 });
 
-it.each([
+it.each<readonly [string, RegExp]>([
   ['SELECT 1; DELETE FROM tickets', /after a semicolon.*string of its own/],
   ['SELECT 1; -- a comment', /after a semicolon/],
   ...['BEGIN', 'COMMIT', 'END', 'ROLLBACK', 'SAVEPOINT a'].map(
