@@ -1,5 +1,6 @@
 <!-- Shows the playground in place of the page's text. The anchors of that text's headings open the playground's parts. -->
 <script setup>
+// biome-ignore-all lint/correctness/useHookAtTopLevel: this is a component of Vue, not of React.
 import { useData } from 'vitepress';
 import { onMounted, onUnmounted, shallowRef, watch } from 'vue';
 

@@ -3,6 +3,7 @@
   It also scrolls the sidebar to the current page, and reports a part of the site that could not be loaded.
 -->
 <script setup>
+// biome-ignore-all lint/correctness/useHookAtTopLevel: this is a component of Vue, not of React.
 // biome-ignore-all lint/correctness/noUnusedVariables: the template uses them.
 import { useData, useRoute, withBase } from 'vitepress';
 import DefaultTheme, { useSidebar } from 'vitepress/theme';
