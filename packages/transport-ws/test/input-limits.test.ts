@@ -33,6 +33,11 @@ describe('membersMax', () => {
     { shape: 'nested arrays and objects', input: [{ a: [1, 2] }], members: 4 },
     { shape: 'collections', input: new Map([[[1], new Set([2, 3])]]), members: 5 },
     { shape: 'a typed array', input: { a: new Float64Array(5) }, members: 6 },
+    {
+      shape: 'an array below long keys',
+      input: { ['a'.repeat(200)]: { ['b'.repeat(400)]: [1, 2] } },
+      members: 8,
+    },
     { shape: 'values without keys', input: ['text', new Date(), new ArrayBuffer(9)], members: 3 },
   ])('counts $members members in $shape', async ({ input, members }) => {
     const [wide, narrow] = [

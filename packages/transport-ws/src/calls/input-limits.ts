@@ -31,6 +31,8 @@ export interface InputRules {
 }
 
 const serverMembersMax = 10_000;
+/** An issue may copy the keys that lead to its member. So a member counts once more for each such length of them. */
+const pathCharacters = 256;
 
 /**
  * Validates the options of `withSchema`.
@@ -59,15 +61,18 @@ export function refusalOf(
   const declared = new Set(rules.bytePaths.flatMap((path) => valuesAt(input, path)));
   let memberCount = 0;
   let gapBytes = 0;
-  // A set, because a handler can pass a value of its own, which may have cycles.
-  const values = new Set([input]);
-  for (const value of values) {
+  // Each value with the length of the keys that lead to it. A map, because a handler's own value may have cycles.
+  const values = new Map([[input, 0]]);
+  for (const [value, pathLength] of values) {
     const members = membersOf(value);
-    memberCount += members.length;
-    if (ArrayBuffer.isView(value) && !declared.has(value)) memberCount += keyCountOf(value);
+    const isCounted = ArrayBuffer.isView(value) && !declared.has(value);
+    const count = isCounted ? keyCountOf(value) : members.length;
+    memberCount += count * (1 + Math.floor(pathLength / pathCharacters));
     if (memberCount > membersMax) return tooManyMembers(membersMax);
-    if (isPlainObject(value)) gapBytes += gapBytesOf(Object.keys(value));
-    for (const member of members) if (typeof member === 'object') values.add(member);
+    const keys = isPlainObject(value) ? Object.keys(value) : [];
+    gapBytes += gapBytesOf(keys);
+    for (const [at, member] of members.entries())
+      if (typeof member === 'object') values.set(member, pathLength + (keys[at]?.length ?? 0));
   }
   return charge?.addCopies(gapBytes);
 }
