@@ -1,14 +1,12 @@
 /** Runs the SQL of the guide "Locks" on PostgreSQL, with the tokens of a real store. */
-import { spawn } from 'node:child_process';
 import * as fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { requireProgram, runCommand, Subprocess } from '@synod/testing/internal/processes';
+import { skipWithout } from '@synod/testing/internal/processes';
 import { embed, restore } from 'synod';
 import { expect, it, onTestFinished } from 'vitest';
+import { hasPostgres, startPostgres } from './postgres.js';
 
-/** PostgreSQL refuses to run as root, so root uses the account `nobody`. */
-const account = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 const example = await fs.readFile(new URL('../examples/fencing-token.sql', import.meta.url), 'utf8');
 const [create = '', read = '', write = ''] = example.split('\n\n');
 const reading = (token: number) => `PREPARE step AS\n${read}\nEXECUTE step(${token}, 'pears');`;
@@ -16,10 +14,10 @@ const writing = (token: number, count: number) =>
   `PREPARE step AS\n${write}\nEXECUTE step(${token}, 'pears', ${count});`;
 
 it('PostgreSQL refuses an old holder, also during a transaction and after a restore', async (context) => {
-  requireProgram(context, 'pg_config', 'postgresql');
+  if (!hasPostgres) skipWithout(context, 'PostgreSQL (Debian: postgresql)');
   const directory = await fs.mkdtemp(join(tmpdir(), 'synod-fencing-'));
   onTestFinished(() => fs.rm(directory, { recursive: true, force: true }));
-  const { query, connect } = await startPostgres(directory);
+  const { query, connect } = await startPostgres();
   await query(`${create} INSERT INTO stock (item, count) VALUES ('pears', 10)`);
   const store = await embed({ id: 'n1', directory: join(directory, 'old') });
   onTestFinished(() => store.close());
@@ -57,21 +55,3 @@ it('PostgreSQL refuses an old holder, also during a transaction and after a rest
   expect(await query(writing(third, 6))).toBe('');
   expect(await query(writing(fourth, 5))).toBe('5');
 }, 180_000);
-
-/** Starts a server that listens only on a socket in `directory`, and stops it when the test ends. */
-async function startPostgres(directory: string) {
-  if (account.uid !== undefined) await fs.chown(directory, account.uid, account.gid);
-  const programs = (await runCommand('pg_config', '--bindir')).trim();
-  const options = { ...account, cwd: directory };
-  const run = async (program: string, ...args: string[]) =>
-    (await new Subprocess([join(programs, program), ...args], options).result()).trim();
-  await run('initdb', '-D', 'data', '-U', 'postgres', '--auth=trust', '--no-sync');
-  const settings = `-c listen_addresses= -k ${directory}`;
-  await run('pg_ctl', 'start', '-w', '-D', 'data', '-l', 'postgres.log', '-o', settings);
-  onTestFinished(async () => void (await run('pg_ctl', 'stop', '-D', 'data', '-m', 'immediate')));
-  const client = ['-h', directory, '-U', 'postgres', '-XqAt'];
-  return {
-    query: (sql: string) => run('psql', ...client, '-c', sql),
-    connect: () => spawn(join(programs, 'psql'), client, options),
-  };
-}

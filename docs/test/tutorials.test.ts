@@ -17,6 +17,7 @@ it.each([
   'packages/core/README.md',
   'docs/guide/live-views.md',
   'docs/guide/transport-mesh.md',
+  'docs/guide/transport-server.md',
 ])('every step of %s prints what the page shows', { timeout: 300_000 }, async (page) => {
   await followTutorial(page);
 });
