@@ -11,7 +11,7 @@ import {
 import { CallRefusedError, machine, type Node } from '../../src/index.js';
 import { expose } from '../../src/server.js';
 import { openCluster } from '../../src/testing.js';
-import { isMember, type Rooms, rooms, secretOf } from '../support/rooms.js';
+import { isMember, type Rooms, rooms, secretOf } from './rooms.js';
 
 const room = { input: z.string(), allow: isMember, select: secretOf };
 const everyone = () => true;

@@ -6,7 +6,7 @@ import type { Exposable } from '../../src/node/exposable.js';
 import { fromText, type ViewState } from '../../src/web/view-encoding.js';
 import type { DeclaredView } from '../../src/web/viewer.js';
 import { manualCluster } from '../support/manual-cluster.js';
-import { isMember, type Rooms, rooms, secretOf } from '../support/rooms.js';
+import { isMember, type Rooms, rooms, secretOf } from './rooms.js';
 
 const viewOf = (parts: Partial<DeclaredView> = {}): DeclaredView => ({
   name: 'room',
@@ -195,9 +195,9 @@ describe('order', () => {
   it('follows a snapshot that replaces the state', async () => {
     const { leader, lagging, earlier, network, done } = await withLaggingNode();
     const restore = vi.spyOn(lagging.replica, 'restore');
-    void lagging.internal.resync();
+    const restoring = lagging.internal.requestSnapshot();
     network.heal();
-    await done(lagging.read(() => true));
+    await done(restoring);
     await done(leader.commands.change({ secret: 2 }));
     expect([restore.mock.calls.length, earlier.seen.at(-1)]).toEqual([1, 2]);
   });
