@@ -16,7 +16,7 @@ import type { Node } from '../node/node.js';
 import { callTimeoutMs } from '../options.js';
 import { Availability } from './availability.js';
 import { type CommandDefinition, ExposedCommands } from './exposed-commands.js';
-import { type AnyViewDefinition, exposeView, type ViewDefinition } from './exposed-views.js';
+import { type AnyViewDefinition, ExposedViews, type ViewDefinition } from './exposed-views.js';
 import type { Api } from './protocol.js';
 
 /** Options of {@link expose}. All but `staleMs` are those of a WebSocket server. */
@@ -140,6 +140,7 @@ export function expose<State, Commands, Old, User extends ClientIdentity>(
     },
   });
   const commands = new ExposedCommands(internals, server);
+  const views = new ExposedViews(internals, server, options.limits);
   const exposed = {
     server,
     command(name: string, definition: Parameters<ExposedCommands['add']>[1]) {
@@ -147,7 +148,7 @@ export function expose<State, Commands, Old, User extends ClientIdentity>(
       return exposed;
     },
     view(name: string, definition: AnyViewDefinition) {
-      exposeView(internals.views(), server, name, definition);
+      views.add(name, definition);
       return exposed;
     },
     async start() {

@@ -9,7 +9,7 @@ import {
   type ViewSnapshot,
 } from '../../src/client.js';
 import { CallRefusedError, machine, type Node } from '../../src/index.js';
-import { expose } from '../../src/server.js';
+import { type ExposeOptions, expose } from '../../src/server.js';
 import { openCluster } from '../../src/testing.js';
 import { isMember, type Rooms, rooms, secretOf } from './rooms.js';
 
@@ -23,12 +23,13 @@ async function clusterOf(size: number) {
 }
 
 /** Returns a server that takes the credentials for the user's id. */
-function serverOf<State, Commands, Old>(node: Node<State, Commands, Old>, listen = 0) {
+function serverOf<State, Commands, Old>(node: Node<State, Commands, Old>, options: Partial<ExposeOptions<{ id: string }>> = {}) {
   const errors: unknown[] = [];
   const api = expose(node, {
-    listen,
+    listen: 0,
     authenticate: ({ credentials }) => ({ id: credentials }),
     onEvent: (event) => void (event.type === 'handlerFailed' && errors.push(event.error)),
+    ...options,
   });
   onTestFinished(() => api.close());
   return { api, errors };
@@ -126,7 +127,7 @@ it('is stale while its server is away, and retries on one that lacks the view', 
   await reaches('live 0');
   await first.close();
   await cluster.node('n1').commands.change({ secret: 1 });
-  const { api: old } = serverOf(cluster.node('n2'), port);
+  const { api: old } = serverOf(cluster.node('n2'), { listen: port ?? 0 });
   await old.start();
   await reaches('stale 0 NO_SUCH_METHOD');
   old.view('room', room);
@@ -201,6 +202,20 @@ it('returns when a value that was too large for the client has shrunk', async ()
   await reaches('stale TOO_LARGE');
   await node.commands.fill({ count: 1, text: 'x' });
   await reaches('live "x"');
+});
+
+it('limits the views of a user on all connections together', async () => {
+  const node = (await clusterOf(1)).node('n1');
+  const limits = { connectionsPerIdMax: 3, streamsOpenMax: 192 };
+  const api = serverOf(node, { limits }).api.view('room', { ...room, allow: everyone });
+  const pages = [await connect(api, 'eve'), await connect(api, 'eve')];
+  const views = pages.flatMap((page) => Array.from({ length: 192 }, (_, at) => record(page.view('room', `${at}`))));
+  for (const { reaches } of views) await reaches('live');
+  const further = record((await connect(api, 'eve')).view('room', 'a'));
+  await further.reaches('stale OVERLOADED');
+  await record((await connect(api, 'ada')).view('room', 'a')).reaches('live 0');
+  views[0]?.stop();
+  await further.reaches('live 0');
 });
 
 it('runs previous during a migration, and is stale without it', async () => {

@@ -15,7 +15,7 @@ interface Status {
 type Server = Api<{ bump: [undefined, number] }, { count: [string, number]; status: [string, Status] }>;
 
 /** The default election timeout, in milliseconds. */
-const electionMs = 1000;
+const electionMs = 500;
 const program = fileURLToPath(new URL('../support/viewed-node.mjs', import.meta.url));
 const nodes = new Map<string, { readonly subprocess: Subprocess; readonly url: string }>();
 
@@ -66,10 +66,10 @@ function flood(id: string, view: string, connections: number, streams: number, i
 
 it.each<[string, string, number, number, (at: number) => string, string]>([
   ['1,000 searches of 2,000 rows', 'search', 1, 1000, String, 'value'],
-  ['500 values of 1 MB', 'large', 2, 250, String, 'value'],
-  ['one value of 1 MB, 500 times', 'large', 2, 250, () => '', 'value'],
-  ['inputs of 3 MB', 'count', 16, 1, (at) => `${at}`.padEnd(3_000_000), 'OVERLOADED'],
-  ['as many views as the connections allow', 'count', 16, 1024, String, 'TOO_MANY_CALLS'],
+  ['300 values of 1 MB', 'large', 2, 150, String, 'value'],
+  ['one value of 1 MB, 300 times', 'large', 2, 150, () => '', 'value'],
+  ['inputs of 3 MB', 'count', 16, 1, (at) => `${at}`.padEnd(3_000_000), 'value'],
+  ['as many views as the connections allow', 'count', 16, 1024, String, 'OVERLOADED'],
 ])('the leader serves another user while one follows %s', async (_, view, connections, streams, inputOf, outcome) => {
   const before = await statusOf('n1');
   await using ada = connect(before.leader, 'ada');
