@@ -2,9 +2,10 @@
 import { CallRefusedError, isSynodError } from '@synod/core';
 import { type Optional, parseFunction, parseKnown, parseString } from '@synod/core/toolkit';
 import {
-  type ClientCall, defaultServerLimits, type ServerLimits,
+  type ClientCall,
   type InputLimits,
   type Schema,
+  type ServerLimits,
   typedCalls,
   type WebSocketServer,
   withSchema,
@@ -12,6 +13,7 @@ import {
 import type { Exposable } from '../node/exposable.js';
 import { parsePrevious } from '../options.js';
 import { methodOf } from './protocol.js';
+import { StreamQuota } from './stream-quota.js';
 import type { DeclaredView } from './viewer.js';
 
 /**
@@ -47,33 +49,17 @@ export interface ViewDefinition<State, Old, User, Sent, Input, Args, Value> exte
 export type AnyViewDefinition = ViewDefinition<never, never, unknown, unknown, unknown, unknown, unknown>;
 
 const definitionNames = ['input', 'args', 'allow', 'select', 'previous', 'membersMax', 'bytes'];
-/** A user may follow this many views for each connection that the limits allow, however the views are spread. */
-const viewsPerConnection = 128;
 
 /** The views that one server offers. */
 export class ExposedViews {
   readonly #node: Exposable;
   readonly #server: WebSocketServer;
-  /**
-   * The streams of a user begin, and end, in one turn of the event loop if the user wants that. With all that the
-   * transport allows, that turn would last longer than an election timeout.
-   */
-  readonly #viewsPerUserMax: number;
-  /** Shared by all refusals, because creating an error costs as much as opening the stream. */
-  readonly #tooMany: CallRefusedError;
-  /** The number of open streams of each user who has one. */
-  readonly #counts = new Map<string, number>();
+  readonly #quota: StreamQuota;
 
   constructor(node: Exposable, server: WebSocketServer, limits: Optional<ServerLimits> = {}) {
-    const {
-      connectionsPerIdMax = defaultServerLimits.connectionsPerIdMax,
-      streamsOpenMax = defaultServerLimits.streamsOpenMax,
-    } = limits;
     this.#node = node;
     this.#server = server;
-    this.#viewsPerUserMax = Math.max(2 * streamsOpenMax, viewsPerConnection * connectionsPerIdMax);
-    const message = `a user may follow at most ${this.#viewsPerUserMax} views on one server: leave some`;
-    this.#tooMany = new CallRefusedError({ code: 'OVERLOADED', message, retryable: true });
+    this.#quota = new StreamQuota(limits, (user) => server.disconnect(user));
   }
 
   /** @throws InvalidArgumentError when the name is taken, or the definition is invalid. */
@@ -103,25 +89,11 @@ export class ExposedViews {
       yield* views.follow(view, given, call.identity, call.signal);
     }
     const follow = (sent: unknown, call: ClientCall) => {
-      if (this.#countOf(call.from) < this.#viewsPerUserMax) return this.#counted(call.from, updates(sent, call));
-      views.failed(view, this.#tooMany);
-      throw this.#tooMany;
+      if (this.#quota.admits(call.from)) return this.#quota.counted(call.from, updates(sent, call));
+      views.failed(view, this.#quota.refusal);
+      throw this.#quota.refusal;
     };
     typedCalls(this.#server, { [methodOf('view', name)]: follow });
-  }
-
-  #countOf(user: string): number {
-    return this.#counts.get(user) ?? 0;
-  }
-
-  async *#counted<Item>(user: string, items: AsyncIterable<Item>): AsyncGenerator<Item, undefined> {
-    this.#counts.set(user, this.#countOf(user) + 1);
-    try {
-      yield* items;
-    } finally {
-      if (this.#countOf(user) > 1) this.#counts.set(user, this.#countOf(user) - 1);
-      else this.#counts.delete(user);
-    }
   }
 }
 

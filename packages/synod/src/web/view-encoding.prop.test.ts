@@ -4,7 +4,14 @@ import { copyPlain } from '../state/plain-data.js';
 import { fromText, toText } from './view-encoding.js';
 
 const typeName = fc.constantFrom('Array', 'Map', 'undefined', 'Date', 'toJSON', 'constructor');
-const scalar = fc.oneof(typeName, fc.string({ unit: 'binary' }), fc.double(), fc.bigInt(), fc.boolean(), fc.constantFrom(null, undefined));
+const scalar = fc.oneof(
+  typeName,
+  fc.string({ unit: 'binary' }),
+  fc.double(),
+  fc.bigInt(),
+  fc.boolean(),
+  fc.constantFrom(null, undefined),
+);
 const { plain } = fc.letrec((tie) => ({
   plain: fc.oneof(
     { maxDepth: 3 },

@@ -82,6 +82,10 @@ export class ViewStores {
       // What arrives after the end may belong to another user.
       if (!ended.aborted) show(snapshot);
     };
+    const fail = () => show({ status: 'failed', error: ended.reason });
+    if (ended.aborted) return fail();
+    const ignoreEnd = onAbort(ended, fail);
+    onAbort(signal, ignoreEnd);
     for (let pauseMs = pauseMsFirst; !signal.aborted && !ended.aborted;) {
       try {
         for await (const item of follow(name, input, signal)) {
@@ -97,7 +101,6 @@ export class ViewStores {
       await this.#pause(Math.random() * pauseMs, signal);
       pauseMs = Math.min(2 * pauseMs, pauseMsMax);
     }
-    if (ended.aborted) show({ status: 'failed', error: ended.reason });
   }
 
   async #pause(delayMs: number, signal: AbortSignal): Promise<void> {

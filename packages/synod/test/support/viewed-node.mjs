@@ -10,15 +10,13 @@ const shop = machine({
 const node = await open({ ...JSON.parse(process.argv[2]), machine: shop });
 await node.read(() => true, { timeoutMs: 60_000 });
 
-/** The longest processor time between two runs of a timer, and the longest time that the process has lost otherwise. */
-const longest = { busyMs: 0, starvedMs: 0 };
-let last = { atMs: performance.now(), usage: process.threadCpuUsage() };
+/** The longest processor time between two runs of a timer. Unlike elapsed time, it does not depend on other programs. */
+let busyMs = 0;
+let usage = process.threadCpuUsage();
 setInterval(() => {
-  const { user, system } = process.threadCpuUsage(last.usage);
-  const busyMs = (user + system) / 1000;
-  longest.busyMs = Math.max(longest.busyMs, busyMs);
-  longest.starvedMs = Math.max(longest.starvedMs, performance.now() - last.atMs - busyMs);
-  last = { atMs: performance.now(), usage: process.threadCpuUsage() };
+  const { user, system } = process.threadCpuUsage(usage);
+  busyMs = Math.max(busyMs, (user + system) / 1000);
+  usage = process.threadCpuUsage();
 }, 10);
 
 const text = { input: z.string(), allow: () => true };
@@ -32,7 +30,7 @@ const api = expose(node, { listen: 0, authenticate: ({ credentials }) => ({ id: 
   .view('large', { ...text, select: (state, name) => `${state.count} ${name}`.padEnd(1_000_000) })
   .view('status', {
     ...text,
-    args: async () => ({ ...longest, leader: node.leader, term: (await node.status()).engine.term }),
+    args: async () => ({ busyMs, leader: node.leader, term: (await node.status()).engine.term }),
     select: (_, status) => status,
   });
 await api.start();

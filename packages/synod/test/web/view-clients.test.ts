@@ -1,4 +1,5 @@
 /** Views from the server's definition to the client's store, over real sockets. */
+import { setImmediate } from 'node:timers/promises';
 import { expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import {
@@ -11,6 +12,7 @@ import {
 import { CallRefusedError, machine, type Node } from '../../src/index.js';
 import { type ExposeOptions, expose } from '../../src/server.js';
 import { openCluster } from '../../src/testing.js';
+import { StreamQuota } from '../../src/web/stream-quota.js';
 import { isMember, type Rooms, rooms, secretOf } from './rooms.js';
 
 const room = { input: z.string(), allow: isMember, select: secretOf };
@@ -23,7 +25,10 @@ async function clusterOf(size: number) {
 }
 
 /** Returns a server that takes the credentials for the user's id. */
-function serverOf<State, Commands, Old>(node: Node<State, Commands, Old>, options: Partial<ExposeOptions<{ id: string }>> = {}) {
+function serverOf<State, Commands, Old>(
+  node: Node<State, Commands, Old>,
+  options: Partial<ExposeOptions<{ id: string }>> = {},
+) {
   const errors: unknown[] = [];
   const api = expose(node, {
     listen: 0,
@@ -206,16 +211,30 @@ it('returns when a value that was too large for the client has shrunk', async ()
 
 it('limits the views of a user on all connections together', async () => {
   const node = (await clusterOf(1)).node('n1');
-  const limits = { connectionsPerIdMax: 3, streamsOpenMax: 192 };
+  const limits = { connectionsPerIdMax: 3, streamsOpenMax: 96 };
   const api = serverOf(node, { limits }).api.view('room', { ...room, allow: everyone });
   const pages = [await connect(api, 'eve'), await connect(api, 'eve')];
-  const views = pages.flatMap((page) => Array.from({ length: 192 }, (_, at) => record(page.view('room', `${at}`))));
-  for (const { reaches } of views) await reaches('live');
+  const views = pages.flatMap((page) =>
+    Array.from({ length: 96 }, (_, at) => record(page.view('room', `${at}`))),
+  );
+  await expect.poll(() => views.every(({ seen }) => seen.at(-1) === 'live'), { timeout: 30_000 }).toBe(true);
   const further = record((await connect(api, 'eve')).view('room', 'a'));
   await further.reaches('stale OVERLOADED');
   await record((await connect(api, 'ada')).view('room', 'a')).reaches('live 0');
   views[0]?.stop();
   await further.reaches('live 0');
+});
+
+it('disconnects a user who opens far more views at once than are allowed', async () => {
+  const disconnect = vi.fn();
+  const quota = new StreamQuota({}, disconnect);
+  const open = (count: number) => Array.from({ length: count }, () => quota.admits('eve'));
+  open(1280);
+  await setImmediate();
+  open(1280);
+  quota.admits('ada');
+  expect(disconnect).not.toHaveBeenCalled();
+  expect([open(1), disconnect.mock.calls]).toEqual([[false], [['eve']]]);
 });
 
 it('runs previous during a migration, and is stale without it', async () => {
@@ -246,7 +265,7 @@ it('refuses a definition without allow, or with a wrong part', async () => {
   expect(() => api.view('room', { input: z.string(), select: secretOf })).toThrow(/allow of the view room/);
   expect(() => api.view('room', { ...room, previous: secretOf as never })).toThrow(/previous is/);
   expect(() => api.view('room', { ...room, alow: isMember } as typeof room)).toThrow(/did you mean allow/);
-  expect(() => api.view('room', { ...room, input: undefined as never })).toThrow(/Standard Schema/);
+  expect(() => api.view('room', { ...room, input: undefined as unknown as z.ZodString })).toThrow(/Standard Schema/);
   expect(() => api.view('room', room).view('room', room)).toThrow(/view\/room/);
   // @ts-expect-error: a function is not plain data.
   api.view('function', { ...room, select: () => () => 1 });

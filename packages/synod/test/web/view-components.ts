@@ -14,14 +14,16 @@ export interface Mounted {
   remove(): void;
 }
 
+function ReactRoom({ client, id }: { client: RoomClient; id: string }) {
+  const { subscribe, get } = client.view('room', id);
+  const { status, value } = useSyncExternalStore(subscribe, get);
+  return `${status} ${value ?? ''}`;
+}
+
 export function withReact(target: never, client: RoomClient): Mounted {
-  function Room({ id }: { id: string }) {
-    const { subscribe, get } = client.view('room', id);
-    const { status, value } = useSyncExternalStore(subscribe, get);
-    return `${status} ${value ?? ''}`;
-  }
   const root = createRoot(target);
-  const show = (id: string) => root.render(createElement(StrictMode, null, createElement(Room, { id })));
+  const show = (id: string) =>
+    root.render(createElement(StrictMode, null, createElement(ReactRoom, { client, id })));
   show('a');
   return { show, remove: () => root.unmount() };
 }

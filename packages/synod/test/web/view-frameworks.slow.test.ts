@@ -50,7 +50,8 @@ it.each(['withReact', 'withVue', 'withSvelte'] as const)('a component follows a 
   onTestFinished(() => window.happyDOM.close());
   const page: typeof components & { default: never } = window.eval(bundle);
   const target = window.document.body.appendChild(window.document.createElement('div'));
-  const shows = (text: string) => expect.poll(() => target.textContent.trim(), { timeout: 30_000 }).toBe(text);
+  const shows = (text: string) =>
+    expect.poll(() => target.textContent.trim(), { timeout: 30_000 }).toBe(text);
 
   const mounted = page[name](target as never, client, page.default);
   await shows('live 0');

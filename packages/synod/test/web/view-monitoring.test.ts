@@ -24,7 +24,12 @@ it('names each view that fails at every attempt, and none that also has values',
     select: { ...working, select: crash },
     size: { ...working, select: () => 'x'.repeat(20_000) },
   };
-  await using api = expose(node, { listen: 0, authenticate: () => ({ id: 'ada' }), heartbeatMs: 60_000, onEvent() {} });
+  await using api = expose(node, {
+    listen: 0,
+    authenticate: () => ({ id: 'ada' }),
+    heartbeatMs: 60_000,
+    onEvent() {},
+  });
   api.view('mixed', { ...working, allow: (_, id) => id === 'a' });
   for (const [name, definition] of Object.entries(failing)) api.view(name, definition as typeof working);
   await api.start();

@@ -20,7 +20,9 @@ const search = (state: Rooms, text: string) => state.rows.filter((row) => row.te
 
 async function clusterOf(...ids: readonly string[]) {
   const cluster = manualCluster('raft', ids, 100);
-  const [node = expect.unreachable(), ...others] = await Promise.all(ids.map((id) => cluster.start(id, rooms)));
+  const [node = expect.unreachable(), ...others] = await Promise.all(
+    ids.map((id) => cluster.start(id, rooms)),
+  );
   const done = async <Value>(call: Promise<Value>) => {
     let isSettled = false;
     void Promise.allSettled([call]).then(() => (isSettled = true));
@@ -33,7 +35,12 @@ async function clusterOf(...ids: readonly string[]) {
 }
 
 /** Follows a view. `seen` gets each value, and the code of each refusal and of the error that ends the stream. */
-function follow(node: { readonly '~expose': Exposable }, view: DeclaredView, user: string, args: unknown = 'a') {
+function follow(
+  node: { readonly '~expose': Exposable },
+  view: DeclaredView,
+  user: string,
+  args: unknown = 'a',
+) {
   const seen: unknown[] = [];
   const leaving = new AbortController();
   onTestFinished(() => leaving.abort());
@@ -76,7 +83,20 @@ describe('sharing', () => {
   it('keeps arguments apart that JSON would confuse, and views with equal arguments', async () => {
     const { node, pass } = await clusterOf('n1');
     const echo = viewOf({ allow: everyone, select: (_, args) => args });
-    const all = [undefined, null, Number.NaN, 1, 1n, '1', {}, { a: undefined }, [], new Map(), new Set(), new Date(1)];
+    const all = [
+      undefined,
+      null,
+      Number.NaN,
+      1,
+      1n,
+      '1',
+      {},
+      { a: undefined },
+      [],
+      new Map(),
+      new Set(),
+      new Date(1),
+    ];
     const viewers = all.map((args) => follow(node, echo, 'ada', [args]));
     const other = follow(node, viewOf({ allow: everyone, select: () => 'other' }), 'ada', [1]);
     await pass(100);
@@ -150,7 +170,11 @@ describe('access', () => {
     const viewers = [
       ...['ada', 'bob', 'eve'].map((user) => follow(node, view, user)),
       follow(node, viewOf({ allow: (state: Rooms) => state.other > 0, previous }), 'eve'),
-      follow(node, viewOf({ select: (state: Rooms) => state.other, previous: new Map([[7, secretOf]]) }), 'ada'),
+      follow(
+        node,
+        viewOf({ select: (state: Rooms) => state.other, previous: new Map([[7, secretOf]]) }),
+        'ada',
+      ),
     ];
     await done(node.read(() => true));
     await done(node.commands.change({ secret: 1, remove: 'bob' }));
@@ -288,7 +312,11 @@ describe('memory', () => {
     const ended = greedy.filter(({ seen }) => seen.at(-1) === 'ended with OVERLOADED, retryable');
     expect(ended.length).toBeGreaterThan(30);
     expect(ended.length).toBeLessThan(50);
-    expect(modest.map(({ seen }) => seen.length === 1 && !`${seen}`.startsWith('ended'))).toEqual([true, true, true]);
+    expect(modest.map(({ seen }) => seen.length === 1 && !`${seen}`.startsWith('ended'))).toEqual([
+      true,
+      true,
+      true,
+    ]);
     expect(views.heldBytes).toBeLessThanOrEqual(100_000);
     for (const { leave } of [...modest, ...greedy]) leave();
     expect(views.heldBytes).toBe(0);
@@ -299,7 +327,8 @@ describe('memory', () => {
     views.bytesMax = 100_000;
     const view = viewOf({ allow: everyone, select: (_, length: number) => 'x'.repeat(length) });
     const crowd = Array.from({ length: 20 }, (_, at) => follow(node, view, `user ${at}`, 24_000));
-    for (let at = 0; at < 6; at++) for (let each = 0; each < 2; each++) follow(node, view, `eve ${at}`, 8000 + 2 * at + each);
+    for (let at = 0; at < 6; at++)
+      for (let each = 0; each < 2; each++) follow(node, view, `eve ${at}`, 8000 + 2 * at + each);
     await pass(200);
     expect(crowd.map(({ seen }) => seen.length === 1 && `${seen}`.length)).toEqual(Array(20).fill(24_000));
     expect(views.heldBytes).toBeLessThanOrEqual(100_000);
