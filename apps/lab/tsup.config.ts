@@ -7,6 +7,7 @@ export default library({
     // These programs run as separate processes. They are next to each other in dist, so that the benchmarks find them.
     'transport-process': 'src/bench/transport-process.ts',
     'idle-server-process': 'src/bench/idle-server-process.ts',
+    'web-process': 'src/bench/web-process.ts',
     'call-process': 'src/bench/calls/call-process.ts',
     'proxy-process': 'src/bench/packages/proxy-process.ts',
     'library-process': 'src/etcd/library-process.ts',

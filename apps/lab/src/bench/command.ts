@@ -27,6 +27,7 @@ import { compareEtcdClients, etcd3Peer } from './packages/etcd-client.js';
 import { integrity } from './packages/integrity.js';
 import { compareProxies, proxyPeers } from './packages/proxy.js';
 import { measureTransport } from './transport.js';
+import { measureWeb } from './web.js';
 
 interface Flags {
   readonly seconds: number;
@@ -73,6 +74,10 @@ const parts: Readonly<Record<string, Part>> = {
   embedded: {
     title: 'Embedded: three replicas in one process, with a real disk and real WebSockets, 256 B commands',
     measure: async (options) => [await measureEmbedded(options)],
+  },
+  web: {
+    title: 'Web backend: one node with `expose` in a process of its own, and its processor time',
+    measure: measureWeb,
   },
   failover: {
     title: 'Failover: from SIGKILL of the leader to the next acknowledged write',
@@ -126,7 +131,7 @@ export const command = new Command('bench')
   .option('--etcd <program>', 'the etcd to compare with (default: the one in the PATH, if any)')
   .option(
     '--rows <texts...>',
-    'in growth, transport, results, calls and the comparisons of core, raft, paxos, integrity and balancer: only the rows whose names contain one of the texts',
+    'in growth, web, transport, results, calls and the comparisons of core, raft, paxos, integrity and balancer: only the rows whose names contain one of the texts',
   )
   .option('--out <file>', 'also writes the tables to a file, as Markdown')
   .option('--json <file>', 'also writes the results to a file, for "npm run lab -- figures"')

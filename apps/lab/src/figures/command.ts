@@ -1,7 +1,7 @@
 /** `npm run lab -- figures`: writes the results of the benchmark into the guide "Benchmarks". */
 import { readFile, writeFile } from 'node:fs/promises';
 import * as path from 'node:path';
-import { describeThrown } from '@synod/core/toolkit';
+import { describeThrown, parseChoice } from '@synod/core/toolkit';
 import { Command } from 'commander';
 import { pageParts } from './page-parts.js';
 import type { Run } from './run.js';
@@ -15,11 +15,19 @@ export const command: Command = new Command('figures')
   .description('Replaces the tables of docs/guide/benchmarks.md. "npm run format" then renews their copies.')
   .argument('<file>', 'the output of "npm run bench -- --json"')
   .argument('[repeats...]', 'the output of further runs, which have repeated parts that failed')
-  .action((file: string, repeats: readonly string[]) =>
-    writePage(file, repeats).catch((error: unknown) => command.error(describeThrown(error))),
+  .option(
+    '--tables <names...>',
+    'replaces only the tables with these names in their markers, such as web-views',
+  )
+  .action((file: string, repeats: readonly string[], { tables }: { tables?: readonly string[] }) =>
+    writePage(file, repeats, tables).catch((error: unknown) => command.error(describeThrown(error))),
   );
 
-async function writePage(file: string, repeats: readonly string[]): Promise<void> {
+async function writePage(
+  file: string,
+  repeats: readonly string[],
+  tables?: readonly string[],
+): Promise<void> {
   const read = async (name: string): Promise<Run> => JSON.parse(await readFile(name, 'utf8'));
   let run = await read(file);
   for (const name of repeats) {
@@ -30,9 +38,11 @@ async function writePage(file: string, repeats: readonly string[]): Promise<void
   }
 
   const parts = pageParts(run);
-  const page = (await readFile(pageFile, 'utf8')).replace(generatedParts, (_, name: string) => {
+  for (const name of tables ?? []) parseChoice(name, 'the table', Object.keys(parts));
+  const page = (await readFile(pageFile, 'utf8')).replace(generatedParts, (old, name: string) => {
+    if (tables?.includes(name) === false) return old;
     if (parts[name] === undefined) throw new Error(`the page has the unknown part ${name}`);
-    return `\n${parts[name]}\n\n`;
+    return `\n${parts[name]()}\n\n`;
   });
   await writeFile(pageFile, page);
   process.stdout.write(`Wrote ${pageFile}. Now run "npm run format".\n`);

@@ -7,42 +7,49 @@ import { callTimes, packageTimes, proxyTimes, type Run, rowsOf, type Times } fro
 const bundleColumn = 'kB minified and gzipped';
 const callRatioColumn = 'Synod / better of birpc and socket.io';
 
-/** Returns the Markdown of each part, by the name in its marker. Throws if the run lacks a measurement. */
-export function pageParts(run: Run): Record<string, string> {
+/** Returns a function for the Markdown of each part, by the name in its marker. It throws if the run lacks a measurement. */
+export function pageParts(run: Run): Record<string, () => string> {
   const timesAndSizes = (part: string, ...jobs: RegExp[]) => [
     ...jobs.map((job) => timeTable(packageTimes(run, part), job)),
     bundleTable(run, part),
   ];
-  const clusters = rowsOf(run, 'etcd', 'measurement');
+  const clusters = () => rowsOf(run, 'etcd', 'measurement');
   const isFailover = ({ measurement }: Row) => `${measurement}`.startsWith('failover');
-  const tables: Record<string, readonly Row[][]> = {
-    'package-headlines': [packageHeadlines(run)],
-    'cluster-headlines': [clusterHeadlines(run)],
-    raft: timesAndSizes('raft', /./),
-    paxos: timesAndSizes('paxos', /./),
-    core: timesAndSizes('core', /./),
-    integrity: timesAndSizes('integrity', /CRC/, /stream/),
-    balancer: timesAndSizes('balancer', /request/, /fetch/),
-    picks: [pickTable(packageTimes(run, 'balancer'))],
-    proxy: [timeTable(proxyTimes(run), /request|body/), timeTable(proxyTimes(run), /WebSocket/)],
-    calls: [callTable(run), bundleTable(run, 'calls')],
-    clients: [rowsOf(run, 'clients', 'idle clients')],
-    transport: [rowsOf(run, 'transport', 'messages')],
-    results: [rowsOf(run, 'results', 'result')],
-    engine: [rowsOf(run, 'engine', 'engine')],
-    embedded: [rowsOf(run, 'embedded', 'engine')],
-    etcd: [rowsOf(run, 'etcd', 'figures'), clusters.filter((row) => !isFailover(row))],
-    failover: [clusters.filter(isFailover).map(({ 'package synod': _, ...row }) => row)],
-    'etcd-client': [
+  const tables: Record<string, () => readonly Row[][]> = {
+    'package-headlines': () => [packageHeadlines(run)],
+    'cluster-headlines': () => [clusterHeadlines(run)],
+    raft: () => timesAndSizes('raft', /./),
+    paxos: () => timesAndSizes('paxos', /./),
+    core: () => timesAndSizes('core', /./),
+    integrity: () => timesAndSizes('integrity', /CRC/, /stream/),
+    balancer: () => timesAndSizes('balancer', /request/, /fetch/),
+    picks: () => [pickTable(packageTimes(run, 'balancer'))],
+    proxy: () => [timeTable(proxyTimes(run), /request|body/), timeTable(proxyTimes(run), /WebSocket/)],
+    calls: () => [callTable(run), bundleTable(run, 'calls')],
+    clients: () => [rowsOf(run, 'clients', 'idle clients')],
+    transport: () => [rowsOf(run, 'transport', 'messages')],
+    results: () => [rowsOf(run, 'results', 'result')],
+    engine: () => [rowsOf(run, 'engine', 'engine')],
+    embedded: () => [rowsOf(run, 'embedded', 'engine')],
+    'web-commands': () => [rowsOf(run, 'web', 'commands')],
+    'web-views': () => [rowsOf(run, 'web', '1,000 rows')],
+    etcd: () => [rowsOf(run, 'etcd', 'figures'), clusters().filter((row) => !isFailover(row))],
+    failover: () => [
+      clusters()
+        .filter(isFailover)
+        .map(({ 'package synod': _, ...row }) => row),
+    ],
+    'etcd-client': () => [
       timeTable(packageTimes(run, 'etcd-client'), /./),
       rowsOf(run, 'etcd-client', 'ms to import').map(({ 'time / first': _, ...row }) => row),
     ],
   };
   return {
-    machine: `Measured on ${run.day} with ${run.machine}.`,
-    setup: `The run had \`--seconds ${run.seconds}\`, and installed ${run.peers.map((peer) => `\`${peer}\``).join(', ')}.`,
+    machine: () => `Measured on ${run.day} with ${run.machine}.`,
+    setup: () =>
+      `The run had \`--seconds ${run.seconds}\`, and installed ${run.peers.map((peer) => `\`${peer}\``).join(', ')}.`,
     ...Object.fromEntries(
-      Object.entries(tables).map(([name, each]) => [name, each.map(alignedTable).join('\n\n')]),
+      Object.entries(tables).map(([name, each]) => [name, () => each().map(alignedTable).join('\n\n')]),
     ),
   };
 }
