@@ -4,7 +4,7 @@
  * other fields stay as stored. Any other value than an object counts as one field without a name.
  */
 import { InvalidArgumentError } from '@synod/core';
-import { describeValue } from '@synod/core/toolkit';
+import { compactCopy, describeValue } from '@synod/core/toolkit';
 import { mutableCopy } from './frozen-copy.js';
 import { describeAsJson, isPlainObject, toJsonText } from './json-data.js';
 import { agrees, contains, fieldOf, isEqual, isFields, parseExactly } from './json-tree.js';
@@ -88,7 +88,7 @@ function withMissing(output: unknown, stored: unknown): unknown {
   if (Array.isArray(output) && Array.isArray(stored))
     return output.map((each, at) => withMissing(each, stored[at]));
   if (!isPlainObject(output) || !isFields(stored)) return output;
-  const all = { ...output, ...stored };
+  const all = compactCopy({ ...output, ...stored });
   for (const name of Object.keys(output)) all[name] = withMissing(output[name], fieldOf(stored, name));
   return all;
 }
