@@ -38,7 +38,7 @@ export function markdownProblems(file, text) {
     ...missingInstalls(text),
     ...longCells(withoutCode),
     ...writtenTimings(withoutCode),
-    ...citedCommits(file, withoutCode),
+    ...citedCommits(withoutCode),
   ];
 }
 
@@ -133,8 +133,7 @@ function writtenTimings(text) {
   }));
 }
 
-function citedCommits(file, text) {
-  if (path.basename(file) === 'CHANGELOG.md') return [];
+function citedCommits(text) {
   return [...text.matchAll(/\bcommit `?[\da-f]{7,40}\b/gi)].map(({ index }) => ({
     index,
     message: 'a page cites no commit: describe the present state',
