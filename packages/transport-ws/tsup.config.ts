@@ -1,4 +1,5 @@
 import { library } from '../../.config/tsup.preset.ts';
+import { withoutBareImports } from '../../.config/tsup-plugins.ts';
 
 export default library({
   entry: {
@@ -11,12 +12,5 @@ export default library({
     'node-platform': 'src/clients/client/node-platform.ts',
   },
   external: ['#client-platform'],
-  plugins: [
-    {
-      // esbuild imports some chunks only for their side effects. They have none, so a user's bundler would warn of that.
-      name: 'without-bare-imports',
-      renderChunk: (code) => ({ code: code.replace(/^import "\.\/chunk-\w+\.js";\n/gm, '') }),
-    },
-    ...(library().plugins ?? []),
-  ],
+  plugins: [withoutBareImports, ...(library().plugins ?? [])],
 });

@@ -11,6 +11,7 @@ import type { openWal } from '@synod/storage-wal/portable';
 import type { RegisterMachine, RunCounts } from '@synod/testing/simulation';
 import type { createSocketTransport } from '@synod/transport-ws/portable';
 import type * as synod from 'synod';
+import type * as web from 'synod/internal';
 import type { HistoryResult } from './history-checker.js';
 
 /** Engines that can be simulated. */
@@ -50,6 +51,7 @@ export interface Parts {
   readonly openWal?: typeof openWal;
   readonly createStore?: () => KvStateMachine;
   readonly synod?: typeof synod;
+  readonly web?: typeof web;
   readonly createTransport?: typeof createSocketTransport;
 }
 

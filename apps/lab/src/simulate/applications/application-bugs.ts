@@ -4,6 +4,7 @@
  */
 import type * as synod from 'synod';
 import { bugsIn, type PlantedBug, withFaults } from '../bugs/planted-bug.js';
+import { pageBugs } from './page-bugs.js';
 import { timeBugs } from './time-bugs.js';
 
 /** Returns a function that defines bugs for the simulation of one product: the store or the state machine. */
@@ -234,7 +235,7 @@ const bugs: readonly PlantedBug[] = [
 ];
 
 /** All planted bugs, some with the kinds of faults that reveal them. */
-export const applicationBugs = withFaults([...bugs, ...timeBugs], undefined, {
+export const applicationBugs = withFaults([...bugs, ...timeBugs, ...pageBugs], undefined, {
   'close-stops-renewing': ['shutdown'],
   'guard-always-holds': ['revoke'],
   'failed-job-gives-up': ['outage'],

@@ -20,8 +20,9 @@ export function applicationSimulation(options: RunOptions): Simulation {
   const faults = applicationFaultKinds.filter((kind) => options.faults?.includes(kind) ?? true);
   const run = async (script: ApplicationScript, parts: Parts, kept?: Outputs) => {
     const library = await loadLibrary(parts.synod);
-    const create = script.product === 'store' ? storeApplication : machineApplication;
-    const createApplication = (stage: Stage) => create(stage, library);
+    const web = parts.web ?? (await import('synod/internal'));
+    const createApplication = (stage: Stage) =>
+      script.product === 'store' ? storeApplication(stage, library) : machineApplication(stage, library, web);
     const { NODE_ENV } = process.env;
     // Every tenth seed uses development mode, in which a client does not warn about a job that is started twice.
     process.env.NODE_ENV = script.seed % 10 === 0 ? 'development' : 'production';

@@ -4,6 +4,7 @@
  */
 import { drawScript, runScript, shrink } from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
+import { pageBugs } from '../applications/page-bugs.js';
 import { raftSubject } from '../engine-subjects.js';
 import { bugsFor } from '../seed-runner.js';
 import type { RunOptions } from '../simulation.js';
@@ -87,6 +88,11 @@ const searches: readonly [string, RunOptions, Record<string, RegExp>][] = [
     },
   ],
   ['--deploys --bugs', { deploys: true, engine: 'paxos' }, { ...admissionBugs, ...divergenceBugs }],
+  [
+    '--apps --bugs',
+    { apps: true, engine: 'raft' },
+    Object.fromEntries(pageBugs.map(({ name }) => [name, /writes/])),
+  ],
 ];
 /** Ten times what the slowest search needs, so that the speed of the machine does not decide. */
 const cpuSecondsMax = 600;
