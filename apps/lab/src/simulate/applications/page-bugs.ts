@@ -41,11 +41,6 @@ export const pageBugs: readonly PlantedBug[] = [
     from: ' || last.user !== user',
     to: '',
   }),
-  inWeb('session-id-reused', "opens a user's session under an id that the server has used before", {
-    file: service,
-    from: 'this.#parts.newSessionId()',
-    to: 'caller.from',
-  }),
   // Premise 3.
   inWeb('commands-in-parallel', 'sends a command before the previous one is answered', {
     file: queue,

@@ -3,7 +3,7 @@
  * real service of `synod/server`, on whichever server their link reaches. A page runs in a process, and has its clock.
  */
 import { randomUUID } from 'node:crypto';
-import { CallRefusedError } from '@synod/core';
+import { CallRefusedError, SynodError } from '@synod/core';
 import type { Stage } from '@synod/simulator/internal/applications';
 import { pick } from '@synod/testing/simulation';
 import type * as synod from 'synod';
@@ -61,7 +61,13 @@ export function usePages(stage: Stage, library: typeof web): (tasks: Tasks, node
     // A session takes 700 to 1400 bytes, and each node has limits of its own.
     const userBytesMax = pick(tasks.random, [2000, 3000, 6000]);
     exposable.clientLimits = { userBytesMax, bytesMax: pick(tasks.random, [6000, 20_000]) };
-    const { call } = exposable;
+    // A page leaves a server long before a node's call times out, so some calls time out at once.
+    const call: web.Exposable['call'] = (...input) => {
+      const result = exposable.call(...input);
+      if (!tasks.random.chance(0.05)) return result;
+      result.catch(() => undefined);
+      return Promise.reject(new SynodError({ code: 'TIMED_OUT', message: 'no answer', effect: 'unknown' }));
+    };
     const service = new library.CommandService({ call, newSessionId: () => randomUUID(), report() {} });
     servers.set(tasks.process.host, { process: tasks.process, service });
     const isServed = tasks.duty('a command of a page is answered');
@@ -104,7 +110,7 @@ function openPage(tasks: Tasks, library: typeof web, servers: Servers, orders: T
           caller,
         );
       if (random.chance(0.02)) link.forge('eve', serve);
-      return link.call(serve, signal);
+      return link.call(random.chance(0.05) ? refuse : serve, signal);
     },
   });
   return async () => {
@@ -129,6 +135,11 @@ function openPage(tasks: Tasks, library: typeof web, servers: Servers, orders: T
     orders.writes.answered(write, outcome);
     return outcome;
   };
+}
+
+/** Refuses an attempt before it reaches the node, as `args` may. */
+function refuse(): Promise<never> {
+  return Promise.reject(new CallRefusedError({ code: 'NOT_NOW', message: 'not now' }));
 }
 
 /** Checks the orders in the state against the calls of the pages. */
