@@ -32,5 +32,5 @@ async function stop() {
   await api.close();
   await node.close();
 }
-process.once('SIGINT', stop);
-process.once('SIGTERM', stop);
+process.once('SIGINT', () => void stop());
+process.once('SIGTERM', () => void stop());
