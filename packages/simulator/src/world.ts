@@ -101,6 +101,8 @@ export type RuntimeRule =
    * timer for a time of day fires at most once, and not before its time.
    */
   | 'time'
+  /** A view shows only what its user may see, for its own arguments. Users share the turns and the memory of views. */
+  | 'views'
   /**
    * Reads are not stale, and watches of keys miss no changes. A mirror (a client's local copy of keys) matches the
    * store at one revision. If it stays out of date, it reports that it is disconnected.

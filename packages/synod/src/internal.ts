@@ -8,3 +8,6 @@ export type { Exposable } from './node/exposable.js';
 export { ClientState } from './web/client-state.js';
 export { CommandQueue } from './web/command-queue.js';
 export { type Caller, CommandService } from './web/command-service.js';
+export { ViewStores } from './web/view-stores.js';
+export type { DeclaredView } from './web/viewer.js';
+export type { Views } from './web/views.js';

@@ -6,6 +6,7 @@ import type * as synod from 'synod';
 import { bugsIn, type PlantedBug, withFaults } from '../bugs/planted-bug.js';
 import { pageBugs } from './page-bugs.js';
 import { timeBugs } from './time-bugs.js';
+import { viewBugs } from './view-bugs.js';
 
 /** Returns a function that defines bugs for the simulation of one product: the store or the state machine. */
 function bugsOf(product: 'store' | 'machine') {
@@ -235,7 +236,7 @@ const bugs: readonly PlantedBug[] = [
 ];
 
 /** All planted bugs, some with the kinds of faults that reveal them. */
-export const applicationBugs = withFaults([...bugs, ...timeBugs, ...pageBugs], undefined, {
+export const applicationBugs = withFaults([...bugs, ...timeBugs, ...pageBugs, ...viewBugs], undefined, {
   'close-stops-renewing': ['shutdown'],
   'guard-always-holds': ['revoke'],
   'failed-job-gives-up': ['outage'],

@@ -5,6 +5,7 @@
 import { drawScript, runScript, shrink } from '@synod/testing/simulation';
 import { describe, expect, it } from 'vitest';
 import { pageBugs } from '../applications/page-bugs.js';
+import { viewBugs } from '../applications/view-bugs.js';
 import { raftSubject } from '../engine-subjects.js';
 import { bugsFor } from '../seed-runner.js';
 import type { RunOptions } from '../simulation.js';
@@ -91,7 +92,10 @@ const searches: readonly [string, RunOptions, Record<string, RegExp>][] = [
   [
     '--apps --bugs',
     { apps: true, engine: 'raft' },
-    Object.fromEntries(pageBugs.map(({ name }) => [name, /writes/])),
+    {
+      ...Object.fromEntries(pageBugs.map(({ name }) => [name, /writes/])),
+      ...Object.fromEntries(viewBugs.map(({ name }) => [name, /views|freshness/])),
+    },
   ],
 ];
 /** Ten times what the slowest search needs, so that the speed of the machine does not decide. */
