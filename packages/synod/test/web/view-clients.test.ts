@@ -265,7 +265,9 @@ it('refuses a definition without allow, or with a wrong part', async () => {
   expect(() => api.view('room', { input: z.string(), select: secretOf })).toThrow(/allow of the view room/);
   expect(() => api.view('room', { ...room, previous: secretOf as never })).toThrow(/previous is/);
   expect(() => api.view('room', { ...room, alow: isMember } as typeof room)).toThrow(/did you mean allow/);
-  expect(() => api.view('room', { ...room, input: undefined as unknown as z.ZodString })).toThrow(/Standard Schema/);
+  expect(() => api.view('room', { ...room, input: undefined as unknown as z.ZodString })).toThrow(
+    /Standard Schema/,
+  );
   expect(() => api.view('room', room).view('room', room)).toThrow(/view\/room/);
   // @ts-expect-error: a function is not plain data.
   api.view('function', { ...room, select: () => () => 1 });
