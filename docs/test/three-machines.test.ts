@@ -19,7 +19,7 @@ beforeEach(async () => {
     await mkdir(new URL(id, project), { recursive: true });
     await writeFile(new URL(`${id}/server.mjs`, project), program);
     for (const name of ['peers.token', 'clients.token'])
-      await writeFile(new URL(`${id}/${name}`, project), `a secret for ${name}\n`, { mode: 0o600 });
+      await writeFile(new URL(`${id}/${name}`, project), `the-secret-in-${name}\n`, { mode: 0o600 });
   }
 });
 
