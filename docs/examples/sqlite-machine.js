@@ -23,6 +23,9 @@ const localPragmas = /^(optimize|wal_checkpoint|database_list)$/i;
 /** Codes of the errors that are the same on all nodes: SQLITE_ERROR, TOOBIG, CONSTRAINT, MISMATCH and RANGE. */
 const errorsOfStatements = [1, 18, 19, 20, 25];
 
+/** SQLITE_CORRUPT_VTAB, which FTS5 reports if statements have let an index differ from its content table. */
+const errorOfFullTextIndex = 267;
+
 /** A state machine that executes transactions on an SQLite file. */
 export class SqliteMachine {
   machineKind = 'sqlite';
@@ -108,7 +111,7 @@ export class SqliteMachine {
       return { rows };
     } catch (error) {
       // A full or broken disk affects only this node, which must stop instead of skipping the transaction.
-      if (error.errcode !== undefined && !errorsOfStatements.includes(error.errcode % 256)) throw error;
+      if (!isSameOnAllNodes(error)) throw error;
       if (this.#db.isTransaction) this.#db.exec('ROLLBACK');
       return { error: error.message };
     }
@@ -146,11 +149,16 @@ function brokenRule(isRebuild, action, name, detail, database, triggerOrView) {
   if (is('PRAGMA') && (detail === null ? localPragmas.test(name) : !readingPragmas.test(name)))
     return `PRAGMA ${name} is refused, because it can make the nodes differ: remove it`;
   if (is('FUNCTION') && triggerOrView === null && unsafeFunctions.includes(detail)) return unsafeCall(detail);
-  if (!is('READ', 'ANALYZE') && [name, detail].includes('replicated_results'))
+  if (!is('READ', 'ANALYZE', 'PRAGMA') && [name, detail].includes('replicated_results'))
     return 'only the machine may change replicated_results: use a table of your own';
   if (is('DROP_TABLE', 'DROP_VTABLE') && !isRebuild)
     return 'only a rebuild may use DROP TABLE: write the migration as { rebuild: [...] }, or pass isRebuild';
   return undefined;
+}
+
+function isSameOnAllNodes({ errcode }) {
+  if (errcode === undefined || errcode === errorOfFullTextIndex) return true;
+  return errorsOfStatements.includes(errcode % 256);
 }
 
 function unsafeCall(name) {

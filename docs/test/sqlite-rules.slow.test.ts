@@ -103,6 +103,20 @@ describe('a transaction', () => {
     expect(seats()).toEqual(['A1']);
   });
 
+  it.each([
+    "INSERT INTO titles (titles, rowid, title) VALUES ('delete', 1, 'Matinee')",
+    "SELECT * FROM titles('Gala')",
+    "INSERT INTO titles (titles, rank) VALUES ('integrity-check', 1)",
+  ])('is rolled back if a full-text index does not match its table: %s', async (wrong) => {
+    const { run, seats } = await openMachine();
+    await run('CREATE VIRTUAL TABLE titles USING fts5(title, content = shows)');
+    const steps = [sell, "INSERT INTO titles (rowid, title) VALUES (2, 'Gala')", wrong, wrong];
+    expect(await run(...steps)).toEqual({ error: expect.stringMatching(/malformed|fts5/) });
+    expect(seats()).toEqual(['A1']);
+    await run("INSERT INTO titles (titles) VALUES ('rebuild')");
+    expect(await run("SELECT * FROM titles('Matinee')", wrong)).toEqual({ rows: [] });
+  });
+
   it('can change tables, use FTS5 and R-trees, and read with pragmas', async () => {
     const { run } = await openMachine();
     for (const statement of [
@@ -120,7 +134,7 @@ describe('a transaction', () => {
       'REINDEX',
       'PRAGMA user_version',
       'PRAGMA foreign_key_check',
-      "SELECT name FROM pragma_table_info('shows')",
+      'SELECT columns.name FROM sqlite_schema AS tables, pragma_table_info(tables.name) AS columns',
     ])
       expect(await run(statement), statement).toEqual({ rows: expect.any(Array) });
     const search = 'SELECT text, hex(unhex(:bytes)) AS bytes FROM reviews WHERE reviews MATCH :word';
