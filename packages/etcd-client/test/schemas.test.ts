@@ -47,6 +47,31 @@ describe.for([
   });
 });
 
+describe('a text', () => {
+  const row = z.object({ name: z.string(), id: z.string().default(() => crypto.randomUUID()) });
+  const shorthand = z.preprocess((given) => (typeof given === 'string' ? { name: given } : given), row);
+  const names = v.pipe(v.string(), v.parseJson(), v.array(v.object({ name: v.string() })));
+
+  it('is refused if the schema turns it into objects, whose fields may be generated', async () => {
+    const ada = { name: 'ada', id: 'a' };
+    const refusal = /turns the field "0" into an object: .* pass it instead/;
+    await expect(written(z.array(shorthand), ['ada'])).rejects.toThrow(refusal);
+    await expect(updated(z.array(shorthand), ['ada'], (old) => old)).rejects.toThrow(refusal);
+    expect(await written(z.array(shorthand), [ada])).toEqual([ada]);
+    const text = '[{"name":"ada"}]';
+    await expect(written(names, text)).rejects.toThrow(declaring);
+    expect(await written(names, text, { isDeterministic: true })).toBe(text);
+  });
+
+  it.each<[string, (text: string) => unknown]>([
+    ['a list of texts', (text) => text.split(':')],
+    ['a URL', (text) => new URL(text)],
+    ['bytes', (text) => Buffer.from(text)],
+  ])('may be read as %s', async (_, convert) => {
+    expect(await written(z.string().transform(convert), 'a:b')).toBe('a:b');
+  });
+});
+
 it('at least half of the thirty programs run as they are', () => {
   expect(programs).toHaveLength(30);
   expect(accepted.length).toBeGreaterThanOrEqual(15);

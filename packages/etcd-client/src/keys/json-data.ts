@@ -23,13 +23,17 @@ export function toJsonText(value: unknown): string {
   throw new InvalidArgumentError(`the value is ${describeValue(value)}: it must be JSON data (${reason})`);
 }
 
-/** Returns a schema's output as a JSON text for comparisons. An instance of a class shows its public fields. */
-export function describeAsJson(output: unknown): string {
+/**
+ * Returns a schema's output as a JSON text for comparisons. An instance of a class shows its public fields.
+ *
+ * @param keepsUndefined - Whether a field that is `undefined` differs from a missing one.
+ */
+export function describeAsJson(output: unknown, { keepsUndefined = false } = {}): string {
   try {
     // A replacer makes `JSON.stringify` several times slower.
     if (isJsonData(output, 0)) return JSON.stringify(output);
     const text: string | undefined = JSON.stringify(output, function (this: object, field, value: unknown) {
-      return isLost(this, field, value) ? notJson : value;
+      return isLost(this, field, value) || (keepsUndefined && value === undefined) ? notJson : value;
     });
     return text ?? JSON.stringify(notJson);
   } catch {

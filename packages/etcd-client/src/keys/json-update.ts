@@ -60,7 +60,8 @@ export function beginUpdate(source: string | undefined, decoded: unknown): JsonU
       return {
         text,
         demandReadBack(output) {
-          const read = describeAsJson(output);
+          // A schema omits an unlisted field. One that it sets to `undefined` is converted, or read under another name.
+          const read = describeAsJson(output, { keepsUndefined: true });
           // A schema gets rounded numbers, so this comparison rounds them too.
           if (read !== texts.result) demandReadBack(treesOf(texts, JSON.parse), JSON.parse(read));
         },

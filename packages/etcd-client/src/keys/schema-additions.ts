@@ -14,6 +14,7 @@ interface Addition {
 const advice = {
   field: (place: string) => `adds ${place}: if it is a default, pass that field`,
   null: (place: string) => `fills in the null of ${place}: pass a value there`,
+  object: (place: string) => `turns ${place} into an object: if it accepts that object, pass it instead`,
   list: (place: string) => `changes the length of ${place}: pass a list whose length it keeps`,
 };
 
@@ -31,7 +32,7 @@ function findAddition(input: unknown, output: unknown): Addition | undefined {
   if (input === output || output === undefined) return undefined;
   if (input === undefined) return { kind: 'field', path: [] };
   if (input === null) return { kind: 'null', path: [] };
-  if (typeof input !== 'object' || typeof output !== 'object' || output === null) return undefined;
+  if (typeof input !== 'object') return hasFields(output) ? { kind: 'object', path: [] } : undefined;
   const parts = partsOf(output);
   if (typeof parts !== 'object' || parts === null) return undefined;
   if (Array.isArray(input) && Array.isArray(parts) && input.length !== parts.length)
@@ -44,8 +45,17 @@ function findAddition(input: unknown, output: unknown): Addition | undefined {
   return undefined;
 }
 
+/** Returns whether an output is an object with fields, or a list of such objects. A date and bytes have none. */
+function hasFields(output: unknown): boolean {
+  if (ArrayBuffer.isView(output)) return false;
+  const parts = partsOf(output);
+  if (Array.isArray(parts)) return parts.some(hasFields);
+  return typeof parts === 'object' && parts !== null && Object.keys(parts).length > 0;
+}
+
 /** Returns what shows the contents of an object as its fields or elements. */
-function partsOf(output: object): unknown {
+function partsOf(output: unknown): unknown {
+  if (typeof output !== 'object' || output === null) return output;
   if (Object.getPrototypeOf(output) === Object.prototype) return output;
   if (isMap(output)) return Object.fromEntries(output.entries().map(([key, part]) => [String(key), part]));
   if (isSet(output)) return [...output];
