@@ -1,7 +1,9 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import Module from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { balance } from '../undici.js';
 import { checkUndiciVersion } from './undici-version.js';
 
 /** Returns the path of a module in a project that has this version of undici. */
@@ -13,9 +15,12 @@ function moduleBeside(version: string): string {
   return join(project, 'main.js');
 }
 
-it.each(['6.29.2', '7.30.5', '8.6.0'])('refuses undici %s', (version) => {
-  expect(() => checkUndiciVersion(moduleBeside(version))).toThrow(
-    `8.7 or newer, but ${version} is installed`,
+it.each(['6.29.2', '7.30.5', '8.6.0'])('balance refuses undici %s, and names its copy', (version) => {
+  const beside = Module.createRequire(moduleBeside(version));
+  const spy = vi.spyOn(Module, 'createRequire').mockReturnValue(beside);
+  onTestFinished(() => spy.mockRestore());
+  expect(() => balance(['http://127.0.0.1:1'])).toThrow(
+    `8.7 or newer, but ${beside.resolve('undici/package.json')} has ${version}`,
   );
 });
 

@@ -11,18 +11,22 @@ import { InvalidArgumentError } from '@synod/core';
  * @throws InvalidArgumentError when its version is below 8.7.
  */
 export function checkUndiciVersion(importer: string | URL): void {
-  const version = installedVersion(importer);
-  if (version === undefined) return;
+  const installed = installedUndici(importer);
+  if (installed === undefined) return;
+  const { version, path } = installed;
   const [major = 0, minor = 0] = version.split('.').map(Number);
   if (major > 8 || (major === 8 && minor >= 7)) return;
   throw new InvalidArgumentError(
-    `@synod/balancer/undici needs undici 8.7 or newer, but ${version} is installed: upgrade undici, or use balancedFetch of @synod/balancer/fetch`,
+    `@synod/balancer/undici needs undici 8.7 or newer, but ${path} has ${version}: upgrade that copy, or use balancedFetch of @synod/balancer/fetch`,
   );
 }
 
-function installedVersion(importer: string | URL): string | undefined {
+/** A workspace can have several copies of undici, so the error must say which one was found. */
+function installedUndici(importer: string | URL): { version: string; path: string } | undefined {
   try {
-    return process.getBuiltinModule('node:module').createRequire(importer)('undici/package.json').version;
+    const load = process.getBuiltinModule('node:module').createRequire(importer);
+    const path = load.resolve('undici/package.json');
+    return { version: load(path).version, path };
   } catch {
     return undefined;
   }
