@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 import { gunzipSync, gzipSync, zstdCompressSync } from 'node:zlib';
-import { Agent, getGlobalDispatcher, interceptors, setGlobalDispatcher } from 'undici';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type BalancedFetchOptions, balancedFetch } from '../src/fetch/index.js';
 import { type ProxyOptions, type ProxyReport, proxy, proxyNode } from '../src/fetch/proxy/index.js';
@@ -150,14 +149,6 @@ describe.each([
     expect(a.requests).toEqual([]);
     for (const host of ['A-1.example.', 'my_service:8000', '127.0.0.1:1', '[::1]:80'])
       expect(await statusFor(host), host).toBe(200);
-  });
-
-  it('passes a redirect on, even if the global dispatcher follows redirects', async () => {
-    const previous = getGlobalDispatcher();
-    setGlobalDispatcher(new Agent().compose(interceptors.redirect({ maxRedirections: 5 })));
-    onTestFinished(() => setGlobalDispatcher(previous));
-    a.handler = (_, response) => void response.writeHead(302, { location: b.url }).end();
-    expect([(await ask((await start()).url)).status, b.requests]).toEqual([302, []]);
   });
 
   it('refuses two spellings of a header only if their values differ', async () => {

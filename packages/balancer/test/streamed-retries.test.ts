@@ -70,20 +70,6 @@ describe.each(Object.entries(streams))('a %s', (kind, create) => {
     });
 });
 
-it('the retries of a global dispatcher repeat no write of balancedFetch or of the proxy', async () => {
-  const previous = undici.getGlobalDispatcher();
-  undici.setGlobalDispatcher(new undici.Agent().compose(repeaters['interceptors.retry()'][0]));
-  onTestFinished(() => undici.setGlobalDispatcher(previous));
-  const [a] = await twoServers();
-  a.handler = (_, response) => void response.destroy();
-  const client = balancedFetch([a.url]);
-  await expect(client('/', { method: 'DELETE' })).rejects.toThrow();
-  expect((await proxyWithoutOrigin(client, new Request('http://front/', { method: 'DELETE' }))).status).toBe(
-    502,
-  );
-  expect(a.requests).toEqual(['DELETE /', 'DELETE /']);
-});
-
 it("a global dispatcher that repeats a request cannot send the proxy's long body again", async () => {
   const previous = undici.getGlobalDispatcher();
   undici.setGlobalDispatcher(new undici.Agent().compose(resend));

@@ -13,8 +13,16 @@ export function isRepeatable(method: string, header: (name: string) => string | 
   return safeMethods.has(method) || Boolean(header('idempotency-key'));
 }
 
-/** Options of undici that keep an `interceptors.retry()` within the dispatcher from repeating a request unseen. */
-export const withoutRetries = { retryOptions: { maxRetries: 0 } };
+/**
+ * Options of undici that keep an `interceptors.retry()` within the dispatcher from repeating a request unseen, and from
+ * turning a status into an error. `maxRetries` would not do, because a user's function `retry` can ignore it.
+ */
+export const withoutRetries = {
+  retryOptions: {
+    statusCodes: [],
+    retry: (error: unknown, _context: unknown, giveUp: (error: unknown) => void) => giveUp(error),
+  },
+};
 
 /** The globals by which other runtimes than Node are recognized. */
 interface Runtimes {

@@ -76,11 +76,12 @@ class DispatchedAttempt implements Attempt<Answer>, Observer, BodySource {
       upgrade: request.isHandshake ? 'websocket' : undefined,
       // A redirect is for the client, even if the global dispatcher has an `interceptors.redirect()`.
       maxRedirections: 0,
+      // Also for a read, because a retry could complete a broken body with a part of another one.
+      retryOptions: withoutRetries.retryOptions,
       // The user's limits replace those of undici, which are five minutes.
       headersTimeout: (attemptTimeoutMs ?? firstByteTimeoutMs) === undefined ? undefined : 0,
       bodyTimeout: idleTimeoutMs === undefined ? undefined : 0,
     };
-    if (!request.isRepeatable) Object.assign(options, withoutRetries);
     const awaitsFirstByte = firstByteTimeoutMs !== undefined;
     this.result = new Promise((resolve) => {
       this.#settle = resolve;
