@@ -1,3 +1,4 @@
+import { getHeapStatistics } from 'node:v8';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { copyPlain } from '../state/plain-data.js';
@@ -37,4 +38,19 @@ it('decodes all plain data to an equal value, so that only equal arguments have 
 it('refuses what it could not tell apart', () => {
   for (const value of [new Float32Array(1), new URL('http://localhost'), () => 1])
     expect(() => toText([value])).toThrow(TypeError);
+});
+
+it('takes no 12 kB for each object with the key 1000', () => {
+  const rows: object[] = JSON.parse(`[${Array(5000).fill('{"1000":[]}')}]`);
+  const before = getHeapStatistics().used_heap_size;
+  let grownBytes = Number.NaN;
+  // It is read last, while the copies of all rows are in use.
+  const last = {
+    get heap() {
+      grownBytes = getHeapStatistics().used_heap_size - before;
+      return 0;
+    },
+  };
+  toText([rows, last]);
+  expect(grownBytes).toBeLessThan(4000 * rows.length);
 });

@@ -2,6 +2,7 @@
  * What a server sends for a view. It is sent as bytes, so that it is encoded once for all viewers. The encoding is JSON in
  * which each array begins with the name of a type, such as `["Map", ["Array", key, value]]`.
  */
+import { compactCopy } from '@synod/core/toolkit';
 import type { Answer } from './protocol.js';
 
 /** What one viewer may know of a view now. */
@@ -35,7 +36,7 @@ function tag(value: unknown): unknown {
   if (value === undefined) return ['undefined'];
   if (Array.isArray(value)) return tagList('Array', value);
   if (Object.getPrototypeOf(value) === Object.prototype) {
-    const record: Record<string, unknown> = { ...value };
+    const record = compactCopy(value as Record<string, unknown>);
     for (const name of Object.keys(record)) record[name] = tag(record[name]);
     return record;
   }
