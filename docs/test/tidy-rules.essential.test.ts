@@ -77,8 +77,8 @@ beforeAll(async () => {
     await mkdir(dirname(join(project, file)), { recursive: true });
     await writeFile(join(project, file), text);
   }
-  for (const script of ['.config/tidy.mjs', '.config/markdown.mjs', '.config/pm.mjs'])
-    await cp(join(root, script), join(project, script));
+  for (const script of ['tidy.mjs', 'markdown.mjs', 'finished-files.mjs', 'pm.mjs'])
+    await cp(join(root, '.config', script), join(project, '.config', script));
   await symlink(join(root, 'node_modules'), join(project, 'node_modules'));
   const tidy = new Subprocess([process.execPath, join(project, '.config/tidy.mjs')]);
   expect(await tidy.ended).toMatchObject({ code: 1 });
