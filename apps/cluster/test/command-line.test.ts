@@ -362,7 +362,7 @@ describe('the demo', () => {
 it('lists keys over several pages, deletes them by prefix, and compacts', async () => {
   const cluster = await ClusterProcess.start({ nodes: 1 });
   const synod = (...args: string[]) => runSynod([...args, '--endpoint', cluster.gatewayUrl]);
-  const keys = ['a +/1', 'a +/2&ä', 'a +/3'];
+  const keys = ['a +/1', `a +/2&ä${'k'.repeat(13_000)}`, 'a +/3'];
   for (const key of keys) await cluster.put(key, 'x'.repeat(1_500_000));
   await cluster.put('a', 'outside');
   const { stdout } = await synod('get', '--prefix', 'a +/');

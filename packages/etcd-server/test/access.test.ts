@@ -54,6 +54,7 @@ const table: Readonly<Record<string, readonly [program: string, application: str
   'GET /v1/jobs': ['root', 'operator'],
   // These also need the permission for the keys, which the operators' token does not give.
   'GET /v1/kv?prefix=a': ['root', ''],
+  'POST /v1/kv?prefix=a': ['root', ''],
   'DELETE /v1/kv?prefix=a': ['root', ''],
   'GET /v1/kv/b': ['root', ''],
   'PUT /v1/kv/b': ['root', ''],
@@ -108,6 +109,8 @@ async function open(program: 'node' | 'library', record?: { readonly directory: 
   return { endpoint, callers, node, observer, backend: server.backend };
 }
 
+const bodyOf = (path: string) => (path.startsWith('/v1/kv?') ? { afterBase64: '' } : { key: btoa('a') });
+
 it('lists every route', () => {
   const routes = [
     ...new StoreObserver({ id: 'n1', cluster: 'test' }).routes(),
@@ -127,7 +130,7 @@ it.each([
     const [method = '', path = ''] = target.split(' ');
     const accepted: string[] = [];
     for (const [name, headers] of Object.entries(callers)) {
-      const body = method === 'POST' ? JSON.stringify({ key: btoa('a') }) : null;
+      const body = method === 'POST' ? JSON.stringify(bodyOf(path)) : null;
       const response = await fetch(endpoint + path, { method, headers, body });
       await response.body?.cancel();
       if (response.status !== 401 && response.status !== 403) accepted.push(name);

@@ -83,21 +83,37 @@ async function get(key: string, flags: KeyFlags): Promise<void> {
   printLine(note(`revision ${document.modRevision}, ${consistency}, answered by ${node}`));
 }
 
+/** Half of the room that a server has for the URL and the headers. */
+const targetLengthMax = 8 * 1024;
+
 /** Prints the keys with a prefix. They are read in pages, and each page may come from a different revision. */
 async function list(client: RestClient, prefix: string, { keysOnly = false, json }: KeyFlags): Promise<void> {
   const query = new URLSearchParams({ prefix, limit: '1000', keysOnly: String(keysOnly) });
-  for (; ; await outputDrained()) {
-    const { keys, more } = (await client.request<RangeDocument>('GET', `/v1/kv?${query}`, 'keys')).document;
+  for (let afterBase64 = ''; ; await outputDrained()) {
+    const { keys, more } = await readPage(client, query, afterBase64);
     for (const each of keys) {
       const fields = 'valueBase64' in each ? [each.keyBase64, each.valueBase64] : [each.keyBase64];
       if (json) printLine(JSON.stringify(each));
       else if (process.stdout.isTTY)
         printLines(fields.map((field) => Buffer.from(field, 'base64').toString()));
       else writeOutput(Buffer.from(`${fields.map(atob).join('\n')}\n`, 'latin1'));
-      query.set('afterBase64', each.keyBase64);
+      afterBase64 = each.keyBase64;
     }
     if (!more) return;
   }
+}
+
+/** Prefers GET, because the client repeats that on another endpoint. A long key fits only into the body of a POST. */
+async function readPage(
+  client: RestClient,
+  query: URLSearchParams,
+  afterBase64: string,
+): Promise<RangeDocument> {
+  const target = `/v1/kv?${query}&${new URLSearchParams({ afterBase64 })}`;
+  const { document } = await (target.length <= targetLengthMax
+    ? client.request<RangeDocument>('GET', target, 'keys')
+    : client.request<RangeDocument>('POST', `/v1/kv?${query}`, 'keys', { afterBase64 }));
+  return document;
 }
 
 async function remove(key: string, flags: KeyFlags): Promise<void> {
