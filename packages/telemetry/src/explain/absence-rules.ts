@@ -41,7 +41,9 @@ const settledMs = 5_000;
 export function absenceOf(node: ObservedNode, view: ClusterView): Symptom | Note | undefined {
   const subject = subjectOf(node, view);
   const found = restartLoop(subject) ?? presentAbsence(subject, view);
-  return typeof found === 'object' ? complete(found, [node.id], subject.links) : found;
+  if (typeof found !== 'object') return found;
+  const ageMs = silenceOf(subject.links) ?? (node.status === undefined ? node.missingMs : undefined);
+  return complete({ ageMs, ...found }, [node.id], subject.links);
 }
 
 /** Returns whether a node is away for an ordinary reason, such as a restart. */
