@@ -152,7 +152,7 @@ export type WorkerStrategy = 'adaptive' | 'round-robin' | 'smooth-weighted-round
 export interface WorkerDocument {
   readonly id: string;
   readonly process: ProcessDocument;
-  /** Its addresses in the service registry. The address of a killed process stays until its lease expires. */
+  /** The address of its latest process, if that is in the service registry. The address of a killed process stays until its lease expires. */
   readonly addresses: readonly string[];
   /** Number of parts (work items) that the worker holds; 0 if it is down or its lease has expired. */
   readonly parts: number;

@@ -16,8 +16,9 @@ const contentTypes: Readonly<Record<string, string>> = {
 };
 
 const securityHeaders = {
+  // The playground computes checksums in WebAssembly. `wasm-unsafe-eval` allows that, but not `eval`.
   'content-security-policy':
-    "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; frame-ancestors 'none'",
+    "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; frame-ancestors 'none'",
   'x-content-type-options': 'nosniff',
   'referrer-policy': 'no-referrer',
 };

@@ -46,8 +46,9 @@ const results = new ResultSender(resultPort);
 const server = createServer((_request, response) => setTimeout(answer, workMs + delayMs, response));
 server.listen(0, '127.0.0.1');
 await once(server, 'listening');
-process.send?.({ type: 'listening' } satisfies NodeReport, () => {});
-const instance = { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, metadata: { id } };
+const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+process.send?.({ type: 'listening', address } satisfies NodeReport, () => {});
+const instance = { address, metadata: { id } };
 Promise.all([
   // The timeout is one hour, because a worker may be restarted while the cluster has no quorum and must then wait.
   client.register(demoNames.service, instance, { ttlMs, timeoutMs: 3_600_000 }),

@@ -98,7 +98,7 @@ export class DemoWorkers {
       addresses: this.#addressesOf(id),
       ...this.#traffic.recentOf(id),
       parts: this.#addressesOf(id).length === 0 ? 0 : (worker.process.holdings?.parts ?? 0),
-      reason: this.#traffic.reasonOf(id),
+      reason: this.#traffic.reasonAt(worker.process.address),
     }));
     return {
       ...demoNames,
@@ -118,8 +118,10 @@ export class DemoWorkers {
     for (const { results } of this.all.values()) results.close();
   }
 
+  /** Leaves out the worker's earlier processes, which stay in the registry until their leases expire. */
   #addressesOf(id: string): readonly string[] {
-    return this.#instances.filter(({ metadata }) => metadata?.id === id).map(({ address }) => address);
+    const own = this.all.get(id)?.process.address;
+    return this.#instances.map(({ address }) => address).filter((address) => address === own);
   }
 
   #confirmedLeader(): WorkersDocument['leader'] {

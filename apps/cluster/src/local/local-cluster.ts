@@ -1,7 +1,7 @@
 /**
  * Runs a whole cluster on one machine. Each node is a separate process, so that a crash affects only one node; the
  * gateway runs in this process. Nodes are restarted only on request, because an operator should
- * find out why a node has exited.
+ * find out why a node has exited. A node that is removed from the members is stopped.
  */
 
 import * as path from 'node:path';
@@ -28,6 +28,7 @@ import { DemoWorkers } from './demo-workers.js';
 import { choosePorts } from './free-ports.js';
 import { faultsOfNode } from './node-faults.js';
 import { type NodeOutput, NodeProcess } from './node-process.js';
+import { removedNodes } from './removed-nodes.js';
 
 /**
  * Options of a local cluster, as parsed from the command line. In the names of certificate, key and token files, `{id}`
@@ -51,6 +52,7 @@ export interface ClusterFlags extends SecurityFlags {
 export const portDefault = 8_700;
 /** Maximum number of nodes on one machine. */
 export const nodesMax = 9;
+const removalCheckMs = 1_000;
 /** The settings that are passed on to every node. */
 export const sharedSettings: readonly SettingName[] = [
   ...(Object.keys(settingTable.store) as SettingName[]),
@@ -134,6 +136,7 @@ export async function startLocalCluster(
   for (const node of processes.values()) node.start();
   // Send an empty list, because each process delays its startup until it has received a list of faults.
   faults?.apply([]);
+  const removalTimer = setInterval(() => stopRemoved(processes, gateway), removalCheckMs).unref();
   return {
     identity,
     gateway,
@@ -142,12 +145,19 @@ export async function startLocalCluster(
     processes,
     workers,
     stop: async () => {
+      clearInterval(removalTimer);
       // Stop the gateway and the workers first, because the nodes wait briefly for these clients to disconnect.
       await gateway.close();
       await workers?.stop();
       await Promise.all([...processes.values()].map((node) => node.stop()));
     },
   };
+}
+
+/** The dashboard has no card for a removed node, so nobody else could stop it. Its peers would keep refusing it. */
+function stopRemoved(processes: ReadonlyMap<NodeId, NodeProcess>, { directory }: Gateway): void {
+  for (const id of removedNodes([...processes.keys()], directory.leader()?.status?.engine))
+    void processes.get(id)?.stop();
 }
 
 function flagsOf(id: string, flags: ClusterFlags): ClusterFlags {

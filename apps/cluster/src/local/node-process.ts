@@ -11,8 +11,8 @@ import type { WorkerFaults, WorkerHoldings } from './worker-settings.js';
 
 /** Messages that a node's process sends to its parent over the IPC channel. */
 export type NodeReport =
-  /** Clients and peers can connect. */
-  | { readonly type: 'listening' }
+  /** Clients and peers can connect. A worker names its address, which differs at each start. */
+  | { readonly type: 'listening'; readonly address?: string }
   /** A worker of the demo has gained or lost the leadership, or a part of the work that the workers share. */
   | ({ readonly type: 'holding' } & WorkerHoldings)
   /** The node is exiting because of an error. */
@@ -46,6 +46,7 @@ export class NodeProcess {
   #isStopRequested = false;
   #isPaused = false;
   #holdings: WorkerHoldings | undefined;
+  #address: string | undefined;
 
   /**
    * @param programArguments - Program and arguments for `node`, such as `dist/main.js node --id n1 …`.
@@ -83,6 +84,11 @@ export class NodeProcess {
     return this.#holdings;
   }
 
+  /** Returns the address of the worker's latest process; `undefined` until that process listens. */
+  get address(): string | undefined {
+    return this.#address;
+  }
+
   /** Returns the state of the process. */
   document(): ProcessDocument {
     const pid = this.#child?.pid;
@@ -105,6 +111,7 @@ export class NodeProcess {
     this.#state = 'starting';
     this.#startedAtMs = Date.now();
     this.#exit = undefined;
+    this.#address = undefined;
     this.#isStopRequested = false;
     for (const stream of [child.stdout, child.stderr]) {
       if (stream === null) continue;
@@ -115,7 +122,10 @@ export class NodeProcess {
       if (this.#child !== child) return;
       if (report.type === 'failed') failure = report.message;
       else if (report.type === 'holding') this.#holdings = report;
-      else this.#state = 'running';
+      else {
+        this.#state = 'running';
+        this.#address = report.address;
+      }
     });
     this.#exited = new Promise<NonNullable<ProcessDocument['exit']>>((resolve) => {
       child.on('error', ({ message }) => resolve({ message }));
@@ -155,6 +165,8 @@ export class NodeProcess {
    * Asks the process to shut down and kills it if it is still running after ten seconds. Resolves when it has exited.
    */
   async stop(): Promise<void> {
+    // A second signal would end the process without a shutdown.
+    if (this.#isStopRequested) return await this.#exited;
     this.#isStopRequested = true;
     const child = this.#child;
     if (child === undefined) return;

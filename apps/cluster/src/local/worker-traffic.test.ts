@@ -72,7 +72,8 @@ it('keeps the weight of a restarted worker, and reports the latency of those tha
   traffic.update(addresses(8011));
   expect(await sharesAfter(4)).toEqual([0, 50, 50]);
   expect(ids.map((id) => traffic.recentOf(id).latencyMs)).toEqual([undefined, workMs, workMs + 300]);
-  expect(traffic.reasonOf('w1')).toBe('Drained: its weight is 0.');
+  expect(traffic.reasonAt('127.0.0.1:8011')).toBe('Drained: its weight is 0.');
+  expect(traffic.reasonAt('127.0.0.1:8021')).toBeUndefined();
 });
 
 it.each([

@@ -95,14 +95,10 @@ export class WorkerTraffic {
     return { requests: answers.length, latencyMs: Math.round(totalMs / answers.length) };
   }
 
-  /**
-   * Returns the balancer's explanation of how much traffic a worker gets. A restarted worker can be registered under
-   * several addresses, in which case the one that the balancer added last is used.
-   */
-  reasonOf(id: string): string | undefined {
-    const origins = this.#addresses.filter((each) => each.id === id).map(({ url }) => new URL(url).origin);
-    const servers = this.#fetch.balancer.status().filter(({ endpoint }) => origins.includes(endpoint.origin));
-    return servers.at(-1)?.reason;
+  /** Returns the balancer's explanation of how much traffic an address (`host:port`) gets, if it knows that address. */
+  reasonAt(address: string | undefined): string | undefined {
+    return this.#fetch.balancer.status().find(({ endpoint }) => new URL(endpoint.origin).host === address)
+      ?.reason;
   }
 
   /** Sends no more requests. */
