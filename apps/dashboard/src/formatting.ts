@@ -58,6 +58,11 @@ export function formatAmount(value: number, one: string, many = `${one}s`): stri
   return `${formatCount(value)} ${value === 1 ? one : many}`;
 }
 
+/** Formats a list: `n1, n2 and n3`. */
+export function formatList(items: readonly string[]): string {
+  return new Intl.ListFormat('en-GB').format(items);
+}
+
 /** Formats a Raft term as `term 5`, and a Paxos ballot as `ballot 3.1` (round 3, started by member number 1). */
 export function formatTerm(engine: string | undefined, term: number | undefined): string {
   if (term === undefined) return engine === 'paxos' ? 'ballot ?' : 'term ?';

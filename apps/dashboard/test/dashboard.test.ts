@@ -7,6 +7,7 @@ import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-c
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { accessibilityProblems } from './accessibility.js';
 import { launchBrowser } from './browser.js';
+import { recordChartLabels } from './chart-labels.js';
 import { clippedTexts } from './clipped-text.js';
 import { FakeGateway } from './fake-gateway.js';
 import { losesFocus } from './page-actions.js';
@@ -125,6 +126,38 @@ describe('the page', () => {
     ]);
     expect(await page.locator('.shares li').allTextContents()).toEqual(['n175 %', 'n225 %', 'n30 %']);
     expect(await page.getByText('No client has read').count()).toBe(0);
+  });
+
+  it.each([1, 2])(
+    'draws whole and readable labels at a devicePixelRatio of %i',
+    async (deviceScaleFactor) => {
+      // The newest sample is at a full minute, so the last time is at the very end of its axis.
+      const samples = [60_000, 120_000].map((ms) => ({
+        timeMs: 18e11 + ms,
+        commitsPerSecond: 1400,
+        nodes: [],
+      }));
+      const page = await open({ deviceScaleFactor });
+      await page.route('**/samples?*', (route) => route.fulfill({ json: { samples } }));
+      await page.reload();
+      await page.getByText('commits 1,400').waitFor();
+      const recorded = await recordChartLabels(page);
+      await page.emulateMedia({ colorScheme: 'dark' });
+      await expect
+        .poll(recorded)
+        .toContainEqual(expect.objectContaining({ text: expect.stringMatching(/[27]:00$/) }));
+      expect((await recorded()).filter(({ fontSize, margin }) => fontSize < 10 || margin < 0)).toEqual([]);
+    },
+  );
+
+  it('pages through keys that are too long for a URL, and differ only at their end', async () => {
+    for (let number = 100; number < 210; number++) gateway.values.set(`${'k'.repeat(20_000)}${number}`, 'v');
+    const page = await open();
+    await page.getByRole('button', { name: 'Keys…' }).click();
+    await page.getByText('1 to 100 of 110').waitFor();
+    await page.getByRole('button', { name: 'Next' }).click();
+    await page.getByText('101 to 110 of 110').waitFor();
+    expect(await page.locator('.history-button').first().textContent()).toMatch(/k200$/);
   });
 
   it('shows findings and events on the first screen of a phone, and passes the checks of axe', async () => {
@@ -353,6 +386,19 @@ describe('requests to the cluster', () => {
     await expect.poll(() => gateway.values.size).toBe(0);
   });
 
+  it('of steady traffic leave no key behind if it is stopped during an outage', async () => {
+    const page = await open();
+    await page.getByLabel('steady traffic').check();
+    await expect.poll(() => gateway.values.size).toBe(1);
+    const error = { code: 'NO_LEADER', message: 'no leader', effect: 'none', retryable: true };
+    gateway.keyProblem = { status: 503, error };
+    const refusal = page.waitForResponse((response) => response.request().method() === 'DELETE');
+    await page.getByLabel('steady traffic').uncheck();
+    await refusal;
+    gateway.keyProblem = undefined;
+    await expect.poll(() => gateway.values.size, { timeout: 30_000 }).toBe(0);
+  });
+
   it('say once that an outcome is unknown', async () => {
     const message = 'the write timed out: the command may or may not take effect';
     gateway.keyProblem = { status: 504, error: { code: 'OUTCOME_UNKNOWN', message, effect: 'unknown' } };
@@ -384,6 +430,31 @@ describe('requests to the cluster', () => {
     for (const line of [page.locator('.outcome'), card(page, 'n1').locator('.copy')])
       expect(await leftToRight(line, [key, '!', ...words])).toEqual([key, '!', ...words]);
     expect(await leftToRight(page.locator('.log-entry'), [key, '=', ...words])).toEqual([key, '=', ...words]);
+  });
+
+  it.each([
+    ['Arabic', 'مفتاح طويل جدا لا يتسع له سطر واحد', 'قيمة طويلة جدا لا يتسع لها سطر واحد'],
+    ['English', 'a key that is too long for one line', 'a value that is too long for one line'],
+  ])('show key, = and value of a clipped entry in %s', async (_language, key, value) => {
+    const page = await open({ viewport: { width: 360, height: 800 }, deviceScaleFactor: 2 });
+    await page.evaluate(() => addEventListener('error', ({ message }) => console.error(message)));
+    gateway.entries.push({
+      index: 1,
+      term: 4,
+      kind: 'command',
+      summary: `put "${key}" = "${value}"`,
+      timeMs: 0,
+    });
+    const entry = page.locator('.log-entry');
+    await entry.getByRole('button', { name: 'Show all' }).scrollIntoViewIfNeeded();
+    const visibleParts = await entry.locator('.text-line').evaluate((line) => {
+      const { left, right, top, height } = line.getBoundingClientRect();
+      const parts = new Set<Element | null>();
+      for (let x = left + 1; x < right - 1; x++) parts.add(document.elementFromPoint(x, top + height / 2));
+      return [...parts].map((part) => part?.textContent).join('');
+    });
+    expect(visibleParts).toBe(`put "${key}" = "${value}"`);
+    expect(problems).toEqual([]);
   });
 
   it('of steady traffic continue while all nodes open their storage', async () => {
@@ -517,6 +588,15 @@ describe('faults', () => {
     },
   );
 
+  it('have the button that ends them as their next step', async () => {
+    const page = await open();
+    gateway.diagnosis = { findings: [{ code: 'NODE_DOWN', nodes: ['n2'], next: 'Read its log.' }] };
+    await page.getByRole('button', { name: 'Kill n2' }).dblclick();
+    await page.getByText('Next step: Press Restart on n2.').waitFor();
+    expect(await page.locator('[data-finding] dl').textContent()).toContain('Outside the demoRead its log.');
+    expect(gateway.faults).toEqual(['kill n2']);
+  });
+
   it('are sent from the form, and a refusal is shown', async () => {
     const page = await open();
     await page.getByLabel('Kind of fault').selectOption('Lossy link');
@@ -551,6 +631,7 @@ describe('faults', () => {
       process: { state, ...(state === 'stopped' && { exit: { message: 'killed by SIGKILL' } }) },
       addresses,
       requests,
+      reason: addresses.length > 0 ? '' : undefined,
       parts: 6,
       results: { delivered: 9, misdelivered: state === 'stopped' ? 1 : 0, recent: ['accepted', 'caught'] },
     });
@@ -597,7 +678,9 @@ describe('faults', () => {
       workers: [worker('w1', 'running', [], 0), worker('w2', 'stopped', [], 0)],
     };
     await warning.waitFor();
-    await page.locator('.verdict.tone-bad').getByText('The worker w2 is down.').waitFor();
+    await page.locator('.verdict.tone-bad').getByText('No worker takes requests: w2 is down').waitFor();
+    gateway.diagnosis = { verdict: 'unavailable' };
+    await row('w1').getByText('cannot register').waitFor();
     expect(await accessibilityProblems(page)).toEqual([]);
     gateway.workers = { ...common, workers: ['w1', 'w2'].map((id) => worker(id, 'stopped', [], 0)) };
     await page.locator('.verdict.tone-bad').getByText('No worker is left.').waitFor();

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 const dist = fileURLToPath(new URL('../dist', import.meta.url));
 
 const policy =
-  "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'";
+  "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'";
 
 const contentTypes: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -112,6 +112,7 @@ export class FakeGateway {
     }
     if (pathname === '/v1/cluster/events') return this.#openStream(response);
     if (pathname === '/v1/history') return this.#sendHistory(searchParams.get('key') ?? '', response);
+    if (pathname === '/v1/kv') return this.#sendKeys(JSON.parse(body).afterBase64, response);
     if (pathname.startsWith('/v1/kv/'))
       return this.#handleKeyRequest(request.method ?? 'GET', pathname, body, response);
     if (pathname === '/v1/balancer') {
@@ -151,6 +152,14 @@ export class FakeGateway {
     const valueBase64 = Buffer.from(value ?? '').toString('base64');
     const changes = value === undefined ? [] : [{ type: 'put', value, valueBase64, modRevision: revision }];
     sendJson(response, 200, { changes, revision });
+  }
+
+  #sendKeys(afterBase64: string, response: http.ServerResponse): void {
+    const later = [...this.values.keys()].filter((key) => key > atob(afterBase64)).sort();
+    const keys = later
+      .slice(0, 100)
+      .map((key) => ({ key, keyBase64: btoa(key), value: this.values.get(key) }));
+    sendJson(response, 200, { keys, count: later.length, more: keys.length < later.length });
   }
 
   #handleKeyRequest(method: string, pathname: string, body: string, response: http.ServerResponse): void {

@@ -40,6 +40,14 @@ async function add(id: string, address: string): Promise<void> {
   await page.keyboard.press('Enter');
 }
 
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
 describe('the members dialog', () => {
   it('lists roles and addresses, and transfers the leadership', async () => {
     await press('Members…');
@@ -96,12 +104,14 @@ describe('the members dialog', () => {
     expect(await page.locator('.members td b').allInnerTexts()).toEqual(['n1', 'n2', 'n3', 'n4']);
   });
 
-  it('replaces the leader, and the cards follow', async () => {
+  it('replaces the leader, whose card and process then end', async () => {
     const id = await rows('leader').locator('b').textContent();
+    const { pid } = await (await fetch(`${cluster.url}v1/status?node=${id}`)).json();
     await press(`Replace ${id}`, 'Tab', 'Tab', 'Enter');
-    await page.getByText(`n4 has replaced ${id}.`).waitFor();
+    await page.getByText(`n4 has replaced ${id}. The demo stops ${id}.`).waitFor();
     await page.locator(`[data-node="${id}"]`).waitFor({ state: 'detached' });
     await page.getByText(/Leader .* 3 of 3 nodes up/).waitFor();
+    await expect.poll(() => isRunning(pid), { timeout: 30_000 }).toBe(false);
     // The gateway has not started n4, so it cannot kill it.
     expect(await page.locator('[data-node="n4"] .toolbar button').count()).toBe(0);
   });

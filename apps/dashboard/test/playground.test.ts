@@ -9,7 +9,7 @@ import { partTitles } from '../src/playground/parts.js';
 import { expectAccessible } from './accessibility.js';
 import { clippedTexts } from './clipped-text.js';
 import { losesFocus } from './page-actions.js';
-import { sharePage } from './shared-page.js';
+import { leaveAndForget, sharePage } from './shared-page.js';
 
 const site = fileURLToPath(new URL('../../../docs/.vitepress/dist', import.meta.url));
 const phone = { width: 360, height: 900 };
@@ -36,7 +36,7 @@ const picture = () =>
   }));
 
 async function open(address: string, reducedMotion: 'reduce' | 'no-preference' = 'reduce'): Promise<void> {
-  await page.goto('about:blank');
+  await leaveAndForget(page, url);
   await page.emulateMedia({ reducedMotion });
   await page.goto(`${url}${address}`);
   await page.locator('.introduction').waitFor();
@@ -128,6 +128,37 @@ it('stays stopped at its step during a visit to another part', async () => {
   await page.getByRole('link', { name: 'Consensus' }).press('Enter');
   expect(await page.locator('.is-play').textContent()).toBe('Play');
   expect(await page.getByRole('slider').inputValue()).toBe(step);
+});
+
+it('keeps the stopped run during a visit to another document, such as the API reference', async () => {
+  await open('#consensus', 'no-preference');
+  await press('Stop');
+  await press('crash n2');
+  const run = () => page.locator('.viewer, .script').allTextContents();
+  const before = await run();
+  await page.goto('about:blank');
+  await page.goto(`${url}#playground`);
+  expect(await page.locator('.is-play').textContent()).toBe('Play');
+  expect(await run()).toEqual(before);
+});
+
+it('takes a double click as one action', async () => {
+  await open('#consensus');
+  const actions = page.locator('.script li');
+  for (const name of ['pause n3', 'crash n2', 'Cut link n4–n5']) {
+    const before = await actions.count();
+    await page.getByRole('button', { name, exact: true }).dblclick();
+    expect(await actions.count(), name).toBe(before + 1);
+  }
+});
+
+it('plays from the first step again if it is at the last', async () => {
+  await open('#consensus');
+  await press('Last step');
+  const last = Number(await page.getByRole('slider').inputValue());
+  await press('Play');
+  await press('Stop');
+  expect(Number(await page.getByRole('slider').inputValue())).toBeLessThan(last);
 });
 
 it('leaves End to the page, unless the focus is in the viewer', async () => {

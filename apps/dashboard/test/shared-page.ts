@@ -4,6 +4,12 @@ import { afterAll, afterEach, beforeEach, expect } from 'vitest';
 import { launchBrowser } from './browser.js';
 import { FakeGateway } from './fake-gateway.js';
 
+/** Leaves the current page, and makes the tab forget the scene of the playground. */
+export async function leaveAndForget(page: Page, url: string): Promise<void> {
+  await page.goto(`${url}synod.svg`);
+  await page.evaluate(() => sessionStorage.clear());
+}
+
 /**
  * Opens a page before the first test of the file, and closes it after the last. A test fails if the page throws an error
  * or violates its content security policy.
@@ -21,6 +27,11 @@ export function sharePage(options: BrowserContextOptions, onOpen: (page: Page, u
     const page = await browser.newPage(options);
     page.on('pageerror', ({ message }) => errors.push(message));
     page.on('console', (line) => line.text().includes('Content Security Policy') && errors.push(line.text()));
+    await page.addInitScript(() =>
+      addEventListener('securitypolicyviolation', ({ blockedURI }) =>
+        reportError(new Error(`blocked ${blockedURI}`)),
+      ),
+    );
     onOpen(page, await gateway.start());
   });
 

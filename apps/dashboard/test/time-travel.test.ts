@@ -5,7 +5,7 @@ import { lessons } from '../src/playground/consensus/lessons.js';
 import type { RecordingFile } from '../src/recordings/load-recording.js';
 import { expectAccessible } from './accessibility.js';
 import { sampleRecording } from './sample-recording.js';
-import { sharePage } from './shared-page.js';
+import { leaveAndForget, sharePage } from './shared-page.js';
 
 const isLong = process.env.SYNOD_LONG !== undefined;
 let page: Page;
@@ -26,7 +26,7 @@ const expectStep = (text: string | RegExp) => page.locator('.is-step').filter({ 
 const expectAlert = (text: string) => page.getByRole('alert').filter({ hasText: text }).waitFor();
 
 async function open(fragment: string, device: 'desktop' | 'dark phone' = 'desktop'): Promise<void> {
-  await page.goto('about:blank');
+  await leaveAndForget(page, url);
   await page.setViewportSize({ width: device === 'desktop' ? 1360 : 360, height: 900 });
   await page.emulateMedia({ colorScheme: device === 'desktop' ? 'light' : 'dark' });
   await page.goto(`${url}#${fragment}`);

@@ -80,7 +80,7 @@ function Panels({ state, cluster }: PanelsProperties) {
   const local = cluster.nodes.filter(({ process }) => process !== undefined);
   return (
     <main class="panels">
-      <VerdictBanner diagnosis={diagnosis} workers={cluster.workers} isLost={isLost} />
+      <VerdictBanner diagnosis={diagnosis} cluster={cluster} isLost={isLost} />
       {hasKeys && <ClientsPanel />}
       {needsLogin(cluster) && <LoginForm />}
       <Nodes state={state} cluster={cluster} control={control} />

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { KeyValueRequest, KeyValueResult } from '../gateway/gateway-requests.js';
 import { SteadyTraffic, type TrafficReport } from './clients-panel.js';
+import { TrafficKeys } from './traffic-keys.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -13,7 +14,9 @@ async function run(isApplied: boolean, effect: 'none' | 'unknown' | 'success') {
     if (operation === 'put' && (isApplied || !isSpecial)) values.set(key, value);
     if (operation === 'delete') values.delete(key);
     const result = { operation, key, value: value ?? values.get(key), node: 'n1', latencyMs: 0 };
-    await new Promise((resolve) => setTimeout(resolve, operation === 'put' ? 170 : 10));
+    // Slow writes overlap with other requests. After a quick one, a read can show that it was lost.
+    const isSlow = operation === 'put' && Number(value) % 2 === 1;
+    await new Promise((resolve) => setTimeout(resolve, isSlow ? 170 : 10));
     if (isSpecial && effect !== 'success')
       return { type: 'problem', effect, code: '', message: '', latencyMs: 0 };
     return result.value === undefined
@@ -26,6 +29,7 @@ async function run(isApplied: boolean, effect: 'none' | 'unknown' | 'success') {
   const traffic = new SteadyTraffic({
     consistency: 'linearizable',
     request,
+    keys: new TrafficKeys(request),
     onReport: (report) => reports.push(report),
   });
   await Promise.all([traffic.run(stopping.signal), vi.runAllTimersAsync()]);

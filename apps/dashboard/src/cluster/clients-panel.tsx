@@ -6,6 +6,7 @@ import { Checkbox } from '../components/fields.js';
 import { StatusMark } from '../components/marks.js';
 import { formatCount, formatLatency } from '../formatting.js';
 import { type KeyValueRequest, type KeyValueResult, requestKey } from '../gateway/gateway-requests.js';
+import { TrafficKeys } from './traffic-keys.js';
 import { type ClientOperation, explainViolation, stepsMax, type Violation } from './violation.js';
 import { ViolationPanel } from './violation-panel.js';
 
@@ -17,6 +18,10 @@ const verdicts = {
 } as const;
 
 const reportEveryMs = 250;
+
+/** Outlasts the panel, because a deletion may have to wait for the cluster. */
+const trafficKeys = new TrafficKeys(requestKey);
+const deleteTrafficKeys = () => trafficKeys.deleteAll();
 
 /** Panel with the clients. */
 export function ClientsPanel() {
@@ -69,6 +74,7 @@ function useTraffic(
     const traffic = new SteadyTraffic({
       consistency: isStale ? 'stale' : 'linearizable',
       request: requestKey,
+      keys: trafficKeys,
       onReport: (next) => {
         newest = next;
       },
@@ -76,10 +82,10 @@ function useTraffic(
     // A page that is left cannot wait for its clients. It stays stopped if the user returns, because its keys are gone.
     const leave = () => {
       stopping.abort();
-      void traffic.deleteKeys();
       setOn(false);
     };
     addEventListener('pagehide', leave, { signal: stopping.signal });
+    addEventListener('pagehide', deleteTrafficKeys);
     void traffic.run(stopping.signal);
     return () => {
       stopping.abort();
@@ -111,6 +117,8 @@ export interface TrafficReport {
 export interface TrafficOptions {
   readonly consistency: 'linearizable' | 'stale';
   readonly request: (request: KeyValueRequest) => Promise<KeyValueResult>;
+  /** Deletes the keys that the clients no longer use. */
+  readonly keys: TrafficKeys;
   /** Called after each response. */
   readonly onReport: (report: TrafficReport) => void;
 }
@@ -140,8 +148,6 @@ const requestsPerKey = 100;
 export class SteadyTraffic {
   readonly #options: TrafficOptions;
   readonly #report: TrafficReport = { succeeded: 0, failed: 0, longestGapMs: 0, verdict: 'linearizable' };
-  /** The keys that were written, and whose deletion is not confirmed. */
-  readonly #keys = new Set<string>();
   #round = newRound();
   #writtenAtMs = performance.now();
 
@@ -149,7 +155,7 @@ export class SteadyTraffic {
     this.#options = options;
   }
 
-  /** Sends requests until the signal is aborted. Resolves when the last key is deleted. */
+  /** Sends requests until the signal is aborted. Resolves when the last one has ended. */
   async run(signal: AbortSignal): Promise<void> {
     const client = async (process: number): Promise<void> => {
       for (let turn = process; !signal.aborted; turn += 1) {
@@ -159,21 +165,11 @@ export class SteadyTraffic {
       }
     };
     await Promise.all(Array.from({ length: clients }, (_, process) => client(process)));
-    await this.deleteKeys();
-  }
-
-  /** Sends the deletions of all remaining keys at once, including those that have failed before. */
-  async deleteKeys(): Promise<void> {
-    await Promise.all([...this.#keys].map((key) => this.#delete(key)));
-  }
-
-  async #delete(key: string): Promise<void> {
-    const result = await this.#options.request({ operation: 'delete', key });
-    if (result.type !== 'problem') this.#keys.delete(key);
+    this.#options.keys.discard(this.#round.key);
   }
 
   async #send(process: number, isWrite: boolean): Promise<void> {
-    const { request, consistency } = this.#options;
+    const { request, consistency, keys } = this.#options;
     const round = this.#round;
     const { key, history } = round;
     const id = ++round.started;
@@ -190,7 +186,7 @@ export class SteadyTraffic {
     // Record a write before sending it, because another client can read the value before the write returns.
     if (isWrite) {
       history.set(id, call);
-      this.#keys.add(key);
+      keys.add(key);
     }
     round.pending += 1;
     const result = await request(
@@ -207,7 +203,7 @@ export class SteadyTraffic {
     else if (result.effect === 'none') history.delete(id);
     this.#count(isWrite, result.type !== 'problem');
     this.#check(round);
-    if (round !== this.#round && round.pending === 0) await this.#delete(key);
+    if (round !== this.#round && round.pending === 0) keys.discard(key);
   }
 
   #count(isWrite: boolean, hasSucceeded: boolean): void {

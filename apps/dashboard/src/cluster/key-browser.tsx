@@ -17,7 +17,7 @@ import { Refusal, TextField } from '../components/fields.js';
 import { WholeText } from '../components/whole-text.js';
 import { formatCount } from '../formatting.js';
 import type { JobsDocument } from '../gateway/documents.js';
-import { encodeKey } from '../gateway/gateway-requests.js';
+import { encodeKey, send } from '../gateway/gateway-requests.js';
 import { type Polled, read, usePolled } from '../gateway/polling.js';
 
 /** A key or a change, as a row of a table. */
@@ -98,17 +98,13 @@ interface KeyPage {
   readonly skipped: number;
 }
 
-/** A longer key may not fit into a URL. The next page then follows the start of that key, and repeats the key. */
-const afterLengthMax = 8000;
-
 /** The keys with a prefix, page by page. */
 function KeyPages({ prefix, columns }: { readonly prefix: string; readonly columns: Columns<KeyRow> }) {
   const [chosen, setPages] = useState<readonly KeyPage[]>();
   const pages = chosen ?? [];
   const { afterBase64 = '', skipped = 0 } = pages.at(-1) ?? {};
-  const source = usePolled<RangeDocument>(
-    `v1/kv?prefix=${encodeKey(prefix)}&afterBase64=${encodeKey(afterBase64)}`,
-  );
+  const url = `v1/kv?prefix=${encodeKey(prefix)}`;
+  const source = usePolled<RangeDocument>(`${url}#${afterBase64}`, () => readKeys(url, afterBase64));
   const { keys = [], count = 0, more = false } = source.body ?? {};
   // Once used, the buttons stay while a page is loading, so that they keep the focus.
   const isPaged = more || chosen !== undefined;
@@ -117,12 +113,7 @@ function KeyPages({ prefix, columns }: { readonly prefix: string; readonly colum
       ? `${formatCount(skipped + 1)} to ${formatCount(skipped + keys.length)} of `
       : '';
   function showNext(): void {
-    const last = keys.at(-1)?.keyBase64 ?? '';
-    const repeated = last.length > afterLengthMax ? 1 : 0;
-    setPages([
-      ...pages,
-      { afterBase64: last.slice(0, afterLengthMax), skipped: skipped + keys.length - repeated },
-    ]);
+    setPages([...pages, { afterBase64: keys.at(-1)?.keyBase64 ?? '', skipped: skipped + keys.length }]);
   }
   return (
     <PolledTable
@@ -146,6 +137,12 @@ function KeyPages({ prefix, columns }: { readonly prefix: string; readonly colum
       }
     />
   );
+}
+
+/** Reads a page of keys. The key that it follows is sent in the body, because it may not fit into a URL. */
+async function readKeys(url: string, afterBase64: string): Promise<Polled<RangeDocument>> {
+  const sent = await send<RangeDocument>(url, { method: 'POST', body: JSON.stringify({ afterBase64 }) });
+  return sent.type === 'problem' ? { problem: sent } : { body: sent.body };
 }
 
 /** Polls a list that has no pages. If it is incomplete, a button asks for ten times as many rows. */

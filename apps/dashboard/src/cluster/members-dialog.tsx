@@ -31,7 +31,7 @@ const labels = { transfer: 'Make leader', promote: 'Promote', replace: 'Replace'
 export function MembersButton({ cluster }: { readonly cluster: ClusterDocument }) {
   return (
     <DialogButton label="Members…" title="Members">
-      <PolledMembers {...useChange()} cluster={cluster} />
+      <PolledMembers {...useChange(cluster)} cluster={cluster} />
     </DialogButton>
   );
 }
@@ -239,7 +239,7 @@ interface ChangeControl {
   readonly stopWaiting: () => void;
 }
 
-function useChange(): ChangeControl {
+function useChange(cluster: ClusterDocument): ChangeControl {
   const [progress, setProgress] = useState<Progress>();
   const isStopped = useRef(false);
 
@@ -261,7 +261,7 @@ function useChange(): ChangeControl {
           : '';
       return setProgress({ state: 'failed', text: `${sent.code}: ${sent.message}${effect}` });
     }
-    setProgress({ state: 'ended', text: describeResult(request), view: sent.body });
+    setProgress({ state: 'ended', text: describeResult(request, cluster), view: sent.body });
   }
 
   function stopWaiting(): void {
@@ -272,16 +272,19 @@ function useChange(): ChangeControl {
   return { progress, change, stopWaiting };
 }
 
-function describeResult(change: MemberChange): string {
+/** @param cluster - The cluster before the change. */
+function describeResult(change: MemberChange, { nodes }: ClusterDocument): string {
+  const isOfDemo = nodes.some(({ id, process }) => id === change.id && process !== undefined);
+  const stopping = isOfDemo ? `The demo stops ${change.id}.` : `Stop ${change.id} if it still runs.`;
   switch (change.type) {
     case 'add':
       return `${change.id} was added as a learner.`;
     case 'promote':
       return `${change.id} is now a voter.`;
     case 'replace':
-      return `${change.by} has replaced ${change.id}. Stop ${change.id} if it still runs.`;
+      return `${change.by} has replaced ${change.id}. ${stopping}`;
     case 'remove':
-      return `${change.id} was removed. Stop it if it still runs.`;
+      return `${change.id} was removed. ${stopping}`;
     case 'transfer':
       return `The leadership was transferred to ${change.id}.`;
   }

@@ -179,8 +179,9 @@ function MapNode({ place, displayedState, isMovable, isPartitioned, onDrag, onMo
       }}
       onPointerCancel={() => onDrag(undefined)}
       onClick={(event) => {
-        // Ignore the click event that the browser fires after a drag. For a keyboard click, `detail` is 0.
-        if (event.detail === 0 || !press.current.isDrag) onMove(!isPartitioned);
+        // Ignore the click event that the browser fires after a drag, and the second of a double click.
+        // For a keyboard click, `detail` is 0.
+        if (event.detail === 0 || (event.detail === 1 && !press.current.isDrag)) onMove(!isPartitioned);
       }}
     >
       {content}

@@ -4,7 +4,7 @@
  */
 
 import type { EngineStatus, PeerProgress } from '@synod/core';
-import { Button } from '../components/button.js';
+import { Button, onSingleClick } from '../components/button.js';
 import { ScrollBox } from '../components/containers.js';
 import { Refusal } from '../components/fields.js';
 import { displayedStateOf, RoleMark, stateLabels } from '../components/marks.js';
@@ -225,7 +225,7 @@ function CutOffButton({ node, control }: Pick<NodeCardProperties, 'node' | 'cont
       class={`cut-off ${isPartitioned ? 'is-primary' : ''}`}
       aria-label={`${label} ${node.id}`}
       title="Moves the node to the other side of a network partition. Nodes that are cut off still reach each other."
-      onClick={() => void control.setPartitioned(node.id, !isPartitioned)}
+      onClick={onSingleClick(() => control.setPartitioned(node.id, !isPartitioned))}
     >
       {label}
     </button>
@@ -241,11 +241,9 @@ function PauseButton({ node, control }: Pick<NodeCardProperties, 'node' | 'contr
       isDisabled={node.process?.state === 'stopped'}
       aria-label={`${pauseLabel} ${node.id}`}
       title="Stops or continues the process, like kill -STOP and kill -CONT."
-      onClick={() =>
-        void (pause === undefined
-          ? control.inject({ type: 'pause', nodes: [node.id] })
-          : control.heal(pause.id))
-      }
+      onClick={onSingleClick(() =>
+        pause === undefined ? control.inject({ type: 'pause', nodes: [node.id] }) : control.heal(pause.id),
+      )}
     >
       {pauseLabel}
     </Button>

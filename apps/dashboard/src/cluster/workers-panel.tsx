@@ -4,7 +4,7 @@
  * owns, its share of the requests, and the results that it has sent back.
  */
 
-import { Button } from '../components/button.js';
+import { Button, onSingleClick } from '../components/button.js';
 import { Panel } from '../components/containers.js';
 import { Refusal, Select } from '../components/fields.js';
 import { PackageName, RoleMark } from '../components/marks.js';
@@ -110,12 +110,10 @@ function Worker({
   control,
   isOutdated,
 }: RegistryProperties & { readonly worker: WorkerDocument }) {
-  const { id, process, addresses, requests, latencyMs, parts, results } = worker;
+  const { id, process, requests, latencyMs, parts, results } = worker;
   const isDown = process.state === 'stopped';
   const token = document.leader?.id === id ? document.leader.token : undefined;
   const percent = Math.round((100 * requests) / Math.max(1, document.requests));
-  const listing = isDown ? 'registered until its lease expires' : `registered as ${addresses.join(', ')}`;
-  const registration = addresses.length === 0 ? 'not registered' : listing;
   const role = document.leader === undefined ? 'no leader' : 'follows';
   return (
     <li data-worker={id}>
@@ -131,7 +129,7 @@ function Worker({
       <WholeText
         class={`panel-note ${isOutdated ? 'is-outdated' : ''}`}
         title="Registration"
-        text={`${isOutdated ? 'last known: ' : ''}${registration}`}
+        text={describeRegistration(worker, isOutdated)}
         isProse
       />
       <span class="worker-share">
@@ -152,6 +150,13 @@ function Worker({
       <Refusal problem={control.problem} />
     </li>
   );
+}
+
+function describeRegistration({ process, addresses }: WorkerDocument, isOutdated: boolean): string {
+  const isDown = process.state === 'stopped';
+  if (isOutdated && !isDown && addresses.length === 0) return 'cannot register: the cluster is unavailable';
+  const listing = isDown ? 'registered until its lease expires' : `registered as ${addresses.join(', ')}`;
+  return `${isOutdated ? 'last known: ' : ''}${addresses.length === 0 ? 'not registered' : listing}`;
 }
 
 /** Controls for a worker's weight and added delay. The delay is injected as a fault, so "Heal all" removes it. */
@@ -222,7 +227,7 @@ function Results({ document: { workers }, control }: WorkersProperties) {
           const toggle = () =>
             isActive ? control.heal(type) : control.inject({ type, nodes: [], amount: faultPercent });
           return (
-            <button key={type} type="button" aria-pressed={isActive} onClick={() => void toggle()}>
+            <button key={type} type="button" aria-pressed={isActive} onClick={onSingleClick(toggle)}>
               {label}
             </button>
           );

@@ -1,4 +1,4 @@
-/** A button that can be disabled without losing the keyboard's focus. */
+/** Buttons that keep the keyboard's focus while they are disabled, and that act once on a double click. */
 import type { ComponentProps } from 'preact';
 
 type ButtonProperties = Omit<ComponentProps<'button'>, 'disabled' | 'role'> & {
@@ -18,4 +18,14 @@ export function Button({ isDisabled, onClick, ...attributes }: ButtonProperties)
       onClick={(event) => (isDisabled ? event.preventDefault() : onClick?.(event))}
     />
   );
+}
+
+/**
+ * Returns a click handler that takes a double click as one click. It is for a control that undoes its action at the
+ * next click, or whose place another control takes.
+ */
+export function onSingleClick(action: () => unknown): (event: MouseEvent) => void {
+  return ({ detail: clicks }) => {
+    if (clicks <= 1) action();
+  };
 }

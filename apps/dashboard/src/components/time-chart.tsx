@@ -22,6 +22,8 @@ export const DarkScheme = createContext<boolean | undefined>(undefined);
 
 const dashes = [[], [6, 3], [2, 2], [8, 2, 2, 2]];
 const colours = 5;
+/** Room for a time such as `18:04:40`, also in a wide font. */
+const timeLabelPixels = 54;
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 
 /**
@@ -87,7 +89,8 @@ function chartOptions(
   const colour = (name: string) => style.getPropertyValue(name).trim();
   const axis = {
     stroke: colour('--ink-faint'),
-    font: `10.5px ${style.fontFamily}`,
+    // uPlot multiplies the size by `devicePixelRatio`, which works only if it is a whole number of pixels.
+    font: `11px ${style.fontFamily}`,
     ticks: { show: false },
     gap: 3,
   };
@@ -101,7 +104,8 @@ function chartOptions(
     ...sizeOf(element),
     legend: { show: false },
     cursor: { y: false, drag: { x: false }, points: { show: false }, sync: { key: 'time' } },
-    padding: [7, 12, 0, 0],
+    // A time is centred on its tick, which can be at the right end of the axis.
+    padding: [7, timeLabelPixels / 2, 0, 0],
     scales: {
       x: { range: (_chart, _first, last) => [last - spanSeconds, last] },
       y: isLogarithmic
@@ -122,7 +126,7 @@ function chartOptions(
         ...axis,
         grid: { show: false },
         size: 17,
-        space: 54,
+        space: timeLabelPixels + 4,
         incrs: isSimulated ? [1, 2, 5] : [20, 30, 60, 120, 300],
         values: (_chart, splits) =>
           splits.map((second) => (second > 0 ? formatTime(second, isSimulated) : '')),
@@ -131,7 +135,7 @@ function chartOptions(
         ...axis,
         ...(isLogarithmic ? powersOfTen : {}),
         grid: { stroke: colour('--line'), width: 1 },
-        size: 30,
+        size: 36,
         space: 18,
         values: (_chart, splits) => splits.map((value) => compact.format(value)),
       },

@@ -17,7 +17,10 @@ interface WholeTextProperties {
    * its spaces, and has one line. If that is clipped, its end is shown too, because long keys often differ only there.
    */
   readonly isProse?: boolean;
-  /** Whether Synod has composed the line, and quotes users' text in it. Default: true for prose. */
+  /**
+   * Whether Synod has composed the text, and quotes users' text in it. If such a line does not fit, each quotation is
+   * clipped by itself, so that the words between them stay. Default: true for prose.
+   */
   readonly hasQuotes?: boolean;
   readonly class?: string;
   /** Set if `text` is already shortened. Fetches all of it, and never rejects. */
@@ -35,6 +38,7 @@ export function WholeText(properties: WholeTextProperties) {
   const { text, title, isProse = false, hasQuotes = isProse, class: name = '', load, wrap } = properties;
   const line = isProse ? text : lineOf(text);
   const [clipping, isClipped] = useClipping(text);
+  const isClippedLine = isClipped && !isProse;
   const isLoading = useRef(false);
   async function open(opener: Element): Promise<void> {
     if (isLoading.current) return;
@@ -49,9 +53,11 @@ export function WholeText(properties: WholeTextProperties) {
     <Tag
       class={isProse ? 'text-prose' : 'text-line'}
       dir={hasQuotes ? 'ltr' : 'auto'}
-      data-end={isClipped && !isProse ? endOf(text) : undefined}
+      data-end={isClippedLine && !hasQuotes ? endOf(text) : undefined}
     >
-      <span ref={clipping}>{hasQuotes ? <Sentence text={line} /> : line}</span>
+      <span ref={clipping} class={isClippedLine && hasQuotes ? 'text-parts' : undefined}>
+        {hasQuotes ? <Sentence text={line} /> : line}
+      </span>
     </Tag>
   );
   return (
@@ -98,15 +104,23 @@ function useClipping(text: string) {
   useLayoutEffect(() => {
     const element = reference.current;
     if (element === null) return undefined;
-    // An observer also reports once at its start, after the layout.
-    const observer = new ResizeObserver(() => setClipped(overflows(element)));
+    let frame = 0;
+    // An observer also reports once at its start, after the layout. The result is shown in the next frame, because it
+    // resizes the element, which browsers report as an error if it happens within the observer's callback.
+    const observer = new ResizeObserver(() => {
+      const isOverflowing = overflows(element);
+      frame = requestAnimationFrame(() => setClipped(isOverflowing));
+    });
     observer.observe(element);
-    return () => observer.disconnect();
+    return () => {
+      observer.disconnect();
+      cancelAnimationFrame(frame);
+    };
   }, [text]);
   return [reference, isClipped] as const;
 }
 
-/** Measures without the button and the end. Otherwise a text that was once clipped would stay so, for lack of their room. */
+/** Measures without the button and the end, and in one piece. Otherwise a text that was once clipped would stay so, for lack of their room. */
 function overflows(element: HTMLElement): boolean {
   const whole = element.closest('.whole-text');
   const opener = whole?.querySelector('.text-opener');

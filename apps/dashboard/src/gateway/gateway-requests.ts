@@ -28,6 +28,8 @@ export interface RequestProblem {
   readonly code: string;
   readonly message: string;
   readonly effect: 'none' | 'unknown';
+  /** Whether the gateway says that the same request may succeed later. */
+  readonly retryable?: boolean | undefined;
   readonly node?: string | undefined;
   readonly latencyMs: number;
 }

@@ -1,5 +1,6 @@
 /** The nodes on a circle, with their links and the messages in flight. */
 import type { NodeId } from '@synod/core';
+import { onSingleClick } from '../components/button.js';
 import { Panel } from '../components/containers.js';
 import { RoleMark } from '../components/marks.js';
 import { formatCount } from '../formatting.js';
@@ -38,7 +39,7 @@ export function ClusterMap(view: View) {
             <g
               key={name}
               class={`ring-link ${isCut ? 'is-cut' : ''}`}
-              onClick={() => editor?.toggleLink(a.node, b.node)}
+              onClick={onSingleClick(() => editor?.toggleLink(a.node, b.node))}
             >
               <path class="is-target" d={`M${a.x} ${a.y} ${b.x} ${b.y}`} />
               <path d={`M${a.x} ${a.y} ${b.x} ${b.y}`} />
@@ -56,7 +57,7 @@ export function ClusterMap(view: View) {
               style={{ left: `${(a.x + b.x) / 2}%`, top: `${(a.y + b.y) / 2}%` }}
               aria-label={name}
               aria-pressed={isCut}
-              onClick={() => editor.toggleLink(a.node, b.node)}
+              onClick={onSingleClick(() => editor.toggleLink(a.node, b.node))}
             />
           ))}
         {places.map(({ node, x, y }) => {
@@ -128,7 +129,11 @@ function FlightLine({ trace, editor, flight }: View & { readonly flight: Flight 
             <button type="button" onClick={() => editor.changeMessage('delay', flight)}>
               Delay
             </button>
-            <button type="button" class="is-kill" onClick={() => editor.changeMessage('drop', flight)}>
+            <button
+              type="button"
+              class="is-kill"
+              onClick={onSingleClick(() => editor.changeMessage('drop', flight))}
+            >
               Drop
             </button>
           </>

@@ -1,6 +1,6 @@
 /** Buttons, keys and the slider that move through a trace. */
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
-import { Button } from '../components/button.js';
+import { Button, onSingleClick } from '../components/button.js';
 import { Select } from '../components/fields.js';
 import { useKeptState } from '../components/kept-state.js';
 import { formatCount, formatTimeOfDay } from '../formatting.js';
@@ -60,7 +60,7 @@ export function StepControls({
   return (
     <section class="panel is-controls" aria-label="Time">
       <div class="toolbar">
-        <PlayButton next={next} playing={playing} advance={advance} />
+        <PlayButton first={trace.steps[0]} next={next} playing={playing} advance={advance} />
         {moves.map(({ label, keys, icon, target }) => (
           <Button
             key={label}
@@ -141,7 +141,13 @@ function useKeys(moves: readonly Move[], go: View['go']): void {
   });
 }
 
-function PlayButton({ next, playing, advance }: PlayProperties & { readonly next: Step | undefined }) {
+interface PlayButtonProperties extends PlayProperties {
+  readonly first: Step | undefined;
+  readonly next: Step | undefined;
+}
+
+/** Starts and stops the playback. At the last step, it starts again from the first. */
+function PlayButton({ first, next, playing, advance }: PlayButtonProperties) {
   const [isPlaying, setIsPlaying] = playing;
   const [speed, setSpeed] = useKeptState('viewer speed', () => 1);
   useLayoutEffect(() => {
@@ -152,9 +158,13 @@ function PlayButton({ next, playing, advance }: PlayProperties & { readonly next
     );
     return () => clearTimeout(timer);
   });
+  function toggle(): void {
+    if (!isPlaying && next === undefined) advance(first);
+    setIsPlaying(!isPlaying);
+  }
   return (
     <>
-      <button type="button" class="is-primary is-play" onClick={() => setIsPlaying(!isPlaying)}>
+      <button type="button" class="is-primary is-play" onClick={onSingleClick(toggle)}>
         {isPlaying ? 'Stop' : 'Play'}
       </button>
       <Select label="Speed" options={[0.5, 1, 3, 10]} textOf={(n) => `${n}×`} state={[speed, setSpeed]} />

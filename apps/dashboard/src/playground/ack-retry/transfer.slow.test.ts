@@ -42,6 +42,17 @@ it('the transfer goes on over the worst link that the page offers', () => {
   expect(retransmitted).toBeGreaterThan(lost / 2);
 });
 
+it('the transfer goes on after the sender has given up on a bad link', () => {
+  const transfer = new Transfer();
+  transfer.runUntil(1000);
+  const { settings } = transfer;
+  transfer.settings = { ...settings, loss: 1 };
+  transfer.runUntil(60_000);
+  transfer.settings = settings;
+  transfer.runUntil(80_000);
+  expect(transfer.samples.at(-1)?.goodputMbit).toBeGreaterThan(1);
+});
+
 it.each([0.01, 0.1, 0.3])(
   'the checksum catches each corrupted packet, and its block is sent again: %d',
   (corruption) => {

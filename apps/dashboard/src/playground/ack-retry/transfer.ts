@@ -106,7 +106,10 @@ export class Transfer {
 
   #send(): void {
     const { sender, receiver, nowMs } = this;
-    if (sender.status().unsentBlocks < offered.length) sender.step({ type: 'offer', nowMs, blocks: offered });
+    const { state, unsentBlocks } = sender.status();
+    // The sender gives up if it gets no answer for 30 seconds. It keeps its blocks, and continues when told to.
+    if (state === 'dead') sender.step({ type: 'connect', nowMs });
+    if (unsentBlocks < offered.length) sender.step({ type: 'offer', nowMs, blocks: offered });
     for (const segment of sender.takeEffects()?.send ?? []) this.#enqueue(segment);
     for (const segment of receiver.takeEffects()?.send ?? [])
       this.#transmit(this.toSender, 'acknowledgement', segmentBytes(segment), nowMs);
