@@ -1,4 +1,4 @@
-/** Runs the built client of `@synod/transport-ws` in Chromium. */
+/** Runs the built client of `@synod/transport-ws` in Chromium, and with `--long` also in Firefox. */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
@@ -13,13 +13,17 @@ import {
   typedCalls,
 } from '@synod/transport-ws';
 import { build } from 'esbuild';
-import { afterAll, expect, it, onTestFinished, type TestContext } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, type TestContext } from 'vitest';
 import { launchBrowser } from '../../apps/dashboard/test/browser.js';
+import { launchFirefox, type ScriptedBrowser } from './firefox.js';
 
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url));
-let browser: Awaited<ReturnType<typeof launchBrowser>> | undefined;
+const launchers = { Chromium: launchBrowser, Firefox: launchFirefox };
+type BrowserName = keyof typeof launchers;
+const browserNames: readonly BrowserName[] = process.env.SYNOD_LONG ? ['Chromium', 'Firefox'] : ['Chromium'];
+const browsers: { [Name in BrowserName]?: ScriptedBrowser } = {};
 
-afterAll(() => browser?.close());
+afterAll(() => Promise.all(Object.values(browsers).map((browser) => browser.close())));
 
 async function bundleClient(): Promise<string> {
   const contents = "export { createWebSocketClient, typedCalls } from '@synod/transport-ws/client';";
@@ -35,9 +39,9 @@ async function bundleClient(): Promise<string> {
   return outputFiles[0]?.text ?? '';
 }
 
-async function openPage(test: TestContext, url: string) {
-  browser ??= await launchBrowser(test);
-  const page = await browser.newPage();
+async function openPage(test: TestContext, name: BrowserName, url: string) {
+  browsers[name] ??= await launchers[name](test);
+  const page = await browsers[name].newPage();
   const errors: string[] = [];
   page.on('pageerror', ({ message }) => errors.push(message));
   onTestFinished(async () => {
@@ -49,7 +53,7 @@ async function openPage(test: TestContext, url: string) {
 }
 
 /** Serves a page whose scripts have the globals `client`, `call` and `events`. */
-async function openClient(test: TestContext, isListed = true) {
+async function openClient(test: TestContext, name: BrowserName, isListed = true) {
   const bundle = await bundleClient();
   const server = createServer(({ url }, response) => {
     response.setHeader('set-cookie', 'user=ada');
@@ -92,7 +96,7 @@ async function openClient(test: TestContext, isListed = true) {
     await hub.close({ drainMs: 0 });
     server.close();
   });
-  const page = await openPage(test, origin);
+  const page = await openPage(test, name, origin);
   const run = (code: string) => page.evaluate(`(async () => { ${code} })()`);
   await run(`
     const { createWebSocketClient, typedCalls } = await import('/client.js');
@@ -117,64 +121,67 @@ it('the bundle for browsers contains nothing of the server or the mesh', async (
   }
 });
 
-it('a page with a cookie makes calls, with dates, bytes and errors', async (test) => {
-  const { run } = await openClient(test);
-  expect(await run("return call('echo', new Date(5))")).toEqual({ from: 'ada', value: new Date(5) });
-  // Chromium sends such a message in many fragments.
-  const echoBytes = "(await call('echo', new Uint8Array(2_000_000).fill(7))).value";
-  expect(await run(`return ${echoBytes}.reduce((sum, byte) => sum + byte, 0)`)).toBe(14_000_000);
-  const failure = await run("return call('fail').catch(({ code, data }) => ({ code, data }))");
-  expect(failure).toEqual({ code: 'EXIT', data: { exitCode: 3 } });
-});
+describe.for(browserNames)('in %s', (name) => {
+  it('a page with a cookie makes calls, with dates, bytes and errors', async (test) => {
+    const { run } = await openClient(test, name);
+    expect(await run("return call('echo', new Date(5))")).toEqual({ from: 'ada', value: new Date(5) });
+    // Chromium sends such a message in many fragments.
+    const echoBytes = "(await call('echo', new Uint8Array(2_000_000).fill(7))).value";
+    expect(await run(`return ${echoBytes}.reduce((sum, byte) => sum + byte, 0)`)).toBe(14_000_000);
+    const failure = await run("return call('fail').catch(({ code, data }) => ({ code, data }))");
+    expect(failure).toEqual({ code: 'EXIT', data: { exitCode: 3 } });
+  });
 
-it('a page reads a stream, and ends its generator by leaving the loop', async (test) => {
-  const { run, seen } = await openClient(test);
-  const read =
-    "let next = 0; for await (const n of call.stream('count')) if (n !== next++ || n === 1e5) return next;";
-  expect(await run(read)).toBe(100_001);
-  await expect.poll(() => seen.generators).toBe(0);
-});
+  it('a page reads a stream, and ends its generator by leaving the loop', async (test) => {
+    const { run, seen } = await openClient(test, name);
+    const read =
+      "let next = 0; for await (const n of call.stream('count')) if (n !== next++ || n === 1e5) return next;";
+    expect(await run(read)).toBe(100_001);
+    await expect.poll(() => seen.generators).toBe(0);
+  });
 
-it('the server calls a page, and reads its stream', async (test) => {
-  const { hub, call } = await openClient(test);
-  await expect.poll(() => hub.connected()).toEqual(['ada']);
-  const [tab = ''] = hub.connectionsOf('ada');
-  expect(await call(tab, 'double', 21)).toBe(42);
-  let bytes = 0;
-  for await (const chunk of call.stream(tab, 'chunks')) bytes += chunk.length;
-  expect(bytes).toBe(8_000_000);
-});
-
-it.for(['returned', 'delegated'] as const)(
-  'a page uploads a file whose stream is %s',
-  async (method, test) => {
-    const { hub, call, run } = await openClient(test);
-    await run("globalThis.file = new File([new Uint8Array(24e6)], 'video.mp4'); await client.start();");
+  it('the server calls a page, and reads its stream', async (test) => {
+    const { hub, call } = await openClient(test, name);
+    await expect.poll(() => hub.connected()).toEqual(['ada']);
     const [tab = ''] = hub.connectionsOf('ada');
+    expect(await call(tab, 'double', 21)).toBe(42);
     let bytes = 0;
-    for await (const chunk of call.stream(tab, method)) {
-      // Chromium's chunks have their largest size if it can read ahead.
-      if (bytes === 0) await sleep(300);
-      bytes += chunk.length;
-    }
-    expect(bytes).toBe(24e6);
-  },
-);
+    for await (const chunk of call.stream(tab, 'chunks')) bytes += chunk.length;
+    expect(bytes).toBe(8_000_000);
+  });
 
-it('a page reconnects, and its next call waits for that', async (test) => {
-  const { hub, run } = await openClient(test);
-  await run("globalThis.items = call.stream('count')[Symbol.asyncIterator](); await items.next();");
-  hub.disconnect('ada');
-  expect(await run('try { while (!(await items.next()).done); } catch ({ code }) { return code; }')).toBe(
-    'PEER_LOST',
+  // A generator's items are not split, and Firefox's chunks of a file do not fit into a message.
+  it.for(name === 'Firefox' ? (['returned'] as const) : (['returned', 'delegated'] as const))(
+    'a page uploads a file whose stream is %s',
+    async (method, test) => {
+      const { hub, call, run } = await openClient(test, name);
+      await run("globalThis.file = new File([new Uint8Array(24e6)], 'video.mp4'); await client.start();");
+      const [tab = ''] = hub.connectionsOf('ada');
+      let bytes = 0;
+      for await (const chunk of call.stream(tab, method)) {
+        // Chromium's chunks have their largest size if it can read ahead.
+        if (bytes === 0) await sleep(300);
+        bytes += chunk.length;
+      }
+      expect(bytes).toBe(24e6);
+    },
   );
-  expect(await run("return call('echo', 1)")).toEqual({ from: 'ada', value: 1 });
-  expect(await run('return events')).toEqual(['up', 'down', 'retrying', 'up']);
-});
 
-it('a page of another origin is refused before its cookie is looked at', async (test) => {
-  const { run, seen } = await openClient(test, false);
-  await expect.poll(() => run('return events[0]')).toBe('retrying');
-  expect(seen.events[0]).toMatchObject({ type: 'connectionRejected', reason: 'ORIGIN' });
-  expect(seen.authentications).toBe(0);
+  it('a page reconnects, and its next call waits for that', async (test) => {
+    const { hub, run } = await openClient(test, name);
+    await run("globalThis.items = call.stream('count')[Symbol.asyncIterator](); await items.next();");
+    hub.disconnect('ada');
+    expect(await run('try { while (!(await items.next()).done); } catch ({ code }) { return code; }')).toBe(
+      'PEER_LOST',
+    );
+    expect(await run("return call('echo', 1)")).toEqual({ from: 'ada', value: 1 });
+    expect(await run('return events')).toEqual(['up', 'down', 'retrying', 'up']);
+  });
+
+  it('a page of another origin is refused before its cookie is looked at', async (test) => {
+    const { run, seen } = await openClient(test, name, false);
+    await expect.poll(() => run('return events[0]')).toBe('retrying');
+    expect(seen.events[0]).toMatchObject({ type: 'connectionRejected', reason: 'ORIGIN' });
+    expect(seen.authentications).toBe(0);
+  });
 });
