@@ -3,7 +3,7 @@
  * that for a real fault.
  */
 import { formatList } from '../formatting.js';
-import type { ActiveFault, ClusterDocument, FindingCode, FaultType } from '../gateway/documents.js';
+import type { ActiveFault, ClusterDocument, FaultType, FindingCode } from '../gateway/documents.js';
 import type { ShownFinding } from './worker-findings.js';
 
 type Cause = FaultType | 'kill';
@@ -24,7 +24,7 @@ const localCauses: Readonly<Record<string, readonly Cause[]>> = {
   PROCESS_PAUSED: ['pause'],
   DISK_SLOW: ['slow-disk'],
   DISK_FULL: ['full-disk'],
-} satisfies Partial<Record<FindingCode, unknown>>;
+} satisfies Partial<Record<FindingCode, readonly Cause[]>>;
 
 /** The faults that can cause a finding about any node. */
 const remoteCauses: Readonly<Record<string, readonly Cause[]>> = {
@@ -38,7 +38,7 @@ const remoteCauses: Readonly<Record<string, readonly Cause[]>> = {
   NODE_WAITS: ofProgress,
   REQUESTS_FAIL: ofProgress,
   REQUESTS_SLOW: ofProgress,
-} satisfies Partial<Record<FindingCode, unknown>>;
+} satisfies Partial<Record<FindingCode, readonly Cause[]>>;
 
 /** Returns the next step for a finding in the demo; `undefined` if no injected fault can be its cause. */
 export function demoRemedy({ code, nodes }: ShownFinding, cluster: ClusterDocument): string | undefined {
