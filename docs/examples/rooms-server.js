@@ -82,10 +82,7 @@ const server = createWebSocketServer({
 typedCalls(server, methods);
 await server.start();
 console.log(`listening at ${server.address.url}`);
-process.once('SIGTERM', async () => {
-  await server.close();
-  process.exit();
-});
+process.once('SIGTERM', () => void server.close().then(() => process.exit()));
 
 while (true) {
   await listen().catch(report);
