@@ -63,16 +63,22 @@ export class ReadIndex<Reader> {
   }
 
   /**
-   * Returns the readers that a change affects. A reader can occur more than once.
+   * Returns the readers that a change affects, and forgets that they have read the changed parts. So further changes of
+   * these parts cost nothing, even if the read sets are deleted only later. A reader can occur more than once.
    *
    * @param key - `undefined` if any part of the container may have changed.
    */
-  readersOf(container: Container, key: Key): readonly Reader[] {
+  takeReadersOf(container: Container, key: Key): readonly Reader[] {
     if (this.#all.size === 0) return nobody;
     const ofWhole = this.#ofWhole.get(container);
     const byKey = this.#ofKeys.get(container);
-    if (key === undefined) return [ofWhole, ...(byKey?.values() ?? [])].flatMap(listOf);
+    this.#ofWhole.delete(container);
+    if (key === undefined) {
+      this.#ofKeys.delete(container);
+      return [ofWhole, ...(byKey?.values() ?? [])].flatMap(listOf);
+    }
     const ofKey = byKey?.get(key);
+    byKey?.delete(key);
     return ofWhole === undefined ? listOf(ofKey) : [...listOf(ofWhole), ...listOf(ofKey)];
   }
 }
@@ -93,8 +99,9 @@ function deleteReader<Part, Reader>(
   reads: ReadSet<Reader>,
 ): void {
   const readers = index.get(part);
-  if (readers instanceof Set && readers.size > 1) readers.delete(reads);
-  else index.delete(part);
+  // If the part was taken, its readers may be others by now.
+  const isLast = readers instanceof Set ? readers.delete(reads) && readers.size === 0 : readers === reads;
+  if (isLast) index.delete(part);
 }
 
 function listOf<Reader>(readers: Readers<Reader> | undefined): readonly Reader[] {

@@ -114,7 +114,7 @@ export class ViewQueries implements ChangeListener {
   }
 
   changed(container: Container, key: Key): void {
-    for (const query of this.#index.readersOf(container, key)) this.outdate(query);
+    for (const query of this.#index.takeReadersOf(container, key)) this.outdate(query);
   }
 
   applied(isRestored: boolean): void {

@@ -21,6 +21,9 @@ export const rooms = machine({
       if (add !== undefined) room.members.add(add);
       if (remove !== undefined) room.members.delete(remove);
     },
+    invite(state, users: readonly string[]) {
+      for (const user of users) state.rooms.get('a')?.members.add(user);
+    },
     fill(state, { count, text }: { count: number; text: string }) {
       state.rows = Array.from({ length: count }, () => ({ text }));
     },

@@ -5,6 +5,7 @@ import { machine } from '../../src/index.js';
 import type { Exposable } from '../../src/node/exposable.js';
 import { fromText, type ViewState } from '../../src/web/view-encoding.js';
 import type { DeclaredView } from '../../src/web/viewer.js';
+import { ViewQueries } from '../../src/web/view-queries.js';
 import { manualCluster } from '../support/manual-cluster.js';
 import { isMember, type Rooms, rooms, secretOf } from './rooms.js';
 
@@ -281,6 +282,18 @@ describe('turns', () => {
     ]);
     await pass(1000);
     expect(ada.seen).toEqual([0, 1, 3]);
+  });
+
+  it('visits an outdated view once, however many of its parts a command changes', async () => {
+    const { node, done } = await clusterOf('n1');
+    const view = viewOf({ allow: everyone, select: (state: Rooms) => state.rooms.get('a')?.members.size });
+    const { seen } = follow(node, view, 'ada');
+    await done(node.commands.touch());
+    const outdate = vi.spyOn(ViewQueries.prototype, 'outdate');
+    onTestFinished(() => outdate.mockRestore());
+    await done(node.commands.invite(['cy', 'dan', 'fay']));
+    expect(outdate).toHaveBeenCalledTimes(1);
+    expect(seen).toEqual([2, 5]);
   });
 
   it('asks for few read barriers, however many viewers come', async () => {

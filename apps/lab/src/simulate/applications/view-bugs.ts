@@ -21,8 +21,8 @@ export const viewBugs: readonly PlantedBug[] = [
   // Premise 2.
   inNode('view-misses-change', 'keeps the result of allow when a list that it has read grows', {
     file: 'synod/web/view-queries.ts',
-    from: 'for (const query of this.#index.readersOf(container, key))',
-    to: 'if (key !== undefined) for (const query of this.#index.readersOf(container, key))',
+    from: 'for (const query of this.#index.takeReadersOf(container, key))',
+    to: 'if (key !== undefined) for (const query of this.#index.takeReadersOf(container, key))',
   }),
   // Premise 3.
   inNode('allow-checked-once', 'lets a viewer who was admitted once see all later values', {
