@@ -15,6 +15,7 @@ import type { Exposable } from '../node/exposable.js';
 import type { Node } from '../node/node.js';
 import { callTimeoutMs } from '../options.js';
 import { Availability } from './availability.js';
+import { InputTurns } from './client-inputs.js';
 import { type CommandDefinition, ExposedCommands } from './exposed-commands.js';
 import { type AnyViewDefinition, ExposedViews, type ViewDefinition } from './exposed-views.js';
 import type { Api } from './protocol.js';
@@ -139,8 +140,9 @@ export function expose<State, Commands, Old, User extends ClientIdentity>(
       return user;
     },
   });
-  const commands = new ExposedCommands(internals, server);
-  const views = new ExposedViews(internals, server, options.limits);
+  const turns = new InputTurns();
+  const commands = new ExposedCommands(internals, server, turns);
+  const views = new ExposedViews(internals, server, turns, options.limits);
   const exposed = {
     server,
     command(name: string, definition: Parameters<ExposedCommands['add']>[1]) {

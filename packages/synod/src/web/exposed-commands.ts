@@ -1,6 +1,6 @@
 /** The typed calls of exposed commands. They check what a client sends, and pass it to the `CommandService`. */
 import { randomUUID } from 'node:crypto';
-import { CallRefusedError, isSynodError, type SynodError } from '@synod/core';
+import { CallRefusedError } from '@synod/core';
 import {
   describeStack,
   describeThrown,
@@ -16,9 +16,9 @@ import {
   type Schema,
   typedCalls,
   type WebSocketServer,
-  withSchema,
 } from '@synod/transport-ws';
 import type { Exposable } from '../node/exposable.js';
+import { type InputTurns, validatorOf } from './client-inputs.js';
 import { CommandService, hiddenMessage } from './command-service.js';
 import { type CommandAnswer, type CommandRequest, methodOf, sessionMethod } from './protocol.js';
 
@@ -41,13 +41,15 @@ const sessionPattern = /^[\da-f-]{36}$/;
 export class ExposedCommands {
   readonly #node: Exposable;
   readonly #server: WebSocketServer;
+  readonly #turns: InputTurns;
   readonly #service: CommandService;
   /** For each exposed command, the time before which it does not warn again. */
   readonly #quietUntilMs = new Map<string, number>();
 
-  constructor(node: Exposable, server: WebSocketServer) {
+  constructor(node: Exposable, server: WebSocketServer, turns: InputTurns) {
     this.#node = node;
     this.#server = server;
+    this.#turns = turns;
     this.#service = new CommandService({
       call: node.call,
       newSessionId: randomUUID,
@@ -62,13 +64,14 @@ export class ExposedCommands {
     const known = ['input', 'args', 'membersMax', 'bytes'];
     const { input: schema, args, ...limits } = parseKnown(definition, `the definition of ${name}`, known);
     parseFunction(args, `args of ${name}`);
-    const validate = withSchema(schema, (value) => ({ value }), limits);
+    const validate = validatorOf(schema, limits);
     const prepare = async (sent: unknown, call: ClientCall) => {
-      const { value } = await validate(sent, call).catch(refuseInput);
+      const { value } = await validate(sent, call);
       return await args(value, call.identity);
     };
     const attempt = async (request: unknown, call: ClientCall): Promise<CommandAnswer> => {
       const { input: sent, ...position } = parseRequest(request);
+      await this.#turns.wait(call);
       const input = await prepare(sent, call).catch((error: unknown) => this.#refuse(name, error));
       return await this.#service.run(name, { ...position, input }, call);
     };
@@ -118,11 +121,4 @@ function errorCodeOf(answer: CommandAnswer): string | undefined {
   if ('refusal' in answer) return answer.refusal.code;
   if ('failure' in answer) return answer.failure.code;
   return 'isSessionLost' in answer ? 'SESSION_LOST' : undefined;
-}
-
-/** The issues of an input are for the client. An exception of the schema, which is the error's cause, is not. */
-function refuseInput(error: SynodError): never {
-  throw isSynodError(error) && error.cause === undefined
-    ? new CallRefusedError(error)
-    : (error.cause ?? error);
 }

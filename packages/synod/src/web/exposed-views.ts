@@ -1,5 +1,4 @@
 /** The typed streams of exposed views. They check what a client sends, and pass it to the node's `Views`. */
-import { CallRefusedError, isSynodError } from '@synod/core';
 import { type Optional, parseFunction, parseKnown, parseString } from '@synod/core/toolkit';
 import {
   type ClientCall,
@@ -8,10 +7,10 @@ import {
   type ServerLimits,
   typedCalls,
   type WebSocketServer,
-  withSchema,
 } from '@synod/transport-ws';
 import type { Exposable } from '../node/exposable.js';
 import { parsePrevious } from '../options.js';
+import { type InputTurns, validatorOf } from './client-inputs.js';
 import { methodOf } from './protocol.js';
 import { StreamQuota } from './stream-quota.js';
 import type { DeclaredView } from './viewer.js';
@@ -54,11 +53,18 @@ const definitionNames = ['input', 'args', 'allow', 'select', 'previous', 'member
 export class ExposedViews {
   readonly #node: Exposable;
   readonly #server: WebSocketServer;
+  readonly #turns: InputTurns;
   readonly #quota: StreamQuota;
 
-  constructor(node: Exposable, server: WebSocketServer, limits: Optional<ServerLimits> = {}) {
+  constructor(
+    node: Exposable,
+    server: WebSocketServer,
+    turns: InputTurns,
+    limits: Optional<ServerLimits> = {},
+  ) {
     this.#node = node;
     this.#server = server;
+    this.#turns = turns;
     this.#quota = new StreamQuota(limits, (user) => server.disconnect(user));
   }
 
@@ -75,12 +81,14 @@ export class ExposedViews {
       previous: parsePrevious(definition.previous),
     };
     // The schema runs inside the stream, so that a view whose inputs are all refused is counted as failing.
-    const validate = withSchema(schema, (value) => ({ value }), { membersMax, bytes });
+    const validate = validatorOf(schema, { membersMax, bytes });
     const views = this.#node.views();
+    const turns = this.#turns;
     async function* updates(sent: unknown, call: ClientCall) {
+      await turns.wait(call);
       let given: unknown;
       try {
-        const { value } = await validate(sent, call).catch(refuseInput);
+        const { value } = await validate(sent, call);
         given = await args(value, call.identity);
       } catch (error) {
         views.failed(view, error);
@@ -95,9 +103,4 @@ export class ExposedViews {
     };
     typedCalls(this.#server, { [methodOf('view', name)]: follow });
   }
-}
-
-/** The issues of an input are for the client. An exception of the schema, which is the error's cause, is not. */
-function refuseInput(error: unknown): never {
-  throw isSynodError(error) && error.cause === undefined ? new CallRefusedError(error) : error;
 }
