@@ -15,6 +15,10 @@ import { page, sidebar } from './sidebar.js';
 
 writePackagePages();
 
+/** Each element of the sidebar repeats the ids of its components, on every page. So the ids are short. */
+const componentIds = new Map<string, string>();
+const shortId = (file: string) => componentIds.getOrInsert(file, componentIds.size.toString(36));
+
 export default defineConfig({
   title: 'Synod',
   description: 'Consensus, delivery and balancing for TypeScript.',
@@ -53,6 +57,7 @@ export default defineConfig({
       };
     },
   },
+  vue: { features: { componentIdGenerator: shortId } },
   vite: {
     plugins: [referenceInSearch(), noExcerptsOfReference(), notices()],
     css: { postcss: { plugins: [withoutUnusedFonts] } },

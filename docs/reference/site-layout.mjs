@@ -43,11 +43,12 @@ function listSixFirst(project) {
   project.childrenIncludingDocuments = [...new Set([...six, ...project.children])];
 }
 
-/** Removes a fifth of the size: the index that "On This Page" repeats, the icon of each anchor, and grey punctuation. */
+/** Removes a fifth of the size: the index that "On This Page" repeats, the icons of anchors and members, and grey punctuation. */
 function simplify(page) {
   page.contents = page.contents
     .replace(/<section class="tsd-panel-group tsd-index-group">.*?<\/details><\/section><\/section>/s, '')
     .replace(/(?<=class="tsd-anchor-icon">)<svg.*?<\/svg>/g, '#')
+    .replace(/(?<=<a href="#[^"]*">)<svg class="tsd-kind-icon".*?<\/svg>/g, '')
     .replace(/<span class="tsd-signature-symbol">([^<]*)<\/span>/g, '$1');
 }
 
