@@ -64,3 +64,35 @@ it('interceptors.redirect() follows no redirect of the proxy', async () => {
   a.handler = (_, response) => void response.writeHead(302, { location: b.url }).end();
   expect([(await forward(a.url)).status, b.requests]).toEqual([302, []]);
 });
+
+describe('interceptors.cache()', () => {
+  const privateCache = () => undici.interceptors.cache({ type: 'private' });
+
+  /** Returns a server that answers with the user's cookie, and a function that asks it through the proxy. */
+  async function startProfiles() {
+    const [a] = await twoServers();
+    a.handler = ({ headers }, response) =>
+      void response.writeHead(200, { 'cache-control': 'private, max-age=600' }).end(headers.cookie);
+    const profileOf = async (cookie: string) => {
+      const request = new Request('http://front/', { headers: { cookie } });
+      return (await proxyWithoutOrigin(balancedFetch([a.url]), request)).text();
+    };
+    return { server: a, profileOf };
+  }
+
+  it("in the global dispatcher gives a client of the proxy another user's response, as the guide warns", async () => {
+    setGlobally(privateCache());
+    const { profileOf } = await startProfiles();
+    expect([await profileOf('ada'), await profileOf('bob')]).toEqual(['ada', 'ada']);
+  });
+
+  it('in the option dispatcher of other calls caches those, and nothing of the proxy', async () => {
+    const dispatcher = new undici.Agent().compose(privateCache());
+    onTestFinished(() => dispatcher.close());
+    const { server, profileOf } = await startProfiles();
+    const ownCall = async () =>
+      (await undici.fetch(server.url, { dispatcher, headers: { cookie: 'app' } })).text();
+    const bodies = [await ownCall(), await profileOf('ada'), await profileOf('bob'), await ownCall()];
+    expect([bodies, server.requests.length]).toEqual([['app', 'ada', 'bob', 'app'], 3]);
+  });
+});
