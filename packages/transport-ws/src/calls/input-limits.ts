@@ -100,6 +100,6 @@ function keyCountOf(bytes: ArrayBufferView): number {
 }
 
 function tooManyMembers(membersMax: number): Failure {
-  const message = `the input has more than ${membersMax} members, including the elements of typed arrays: send less, name the field of an upload in the option bytes of withSchema, or raise its membersMax`;
+  const message = `the input has more than ${membersMax} members, including the elements of typed arrays: send less, or name the field of an upload in the option bytes beside the schema on the server, or raise membersMax there`;
   return { code: 'TOO_LARGE', message, effect: 'none', retryable: false };
 }
