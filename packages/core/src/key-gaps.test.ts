@@ -1,6 +1,6 @@
 import { getHeapStatistics } from 'node:v8';
 import { expect, it } from 'vitest';
-import { compactCopy } from './key-gaps.js';
+import { compactCopy, setCompactly } from './key-gaps.js';
 
 it.each([
   '{}',
@@ -23,4 +23,13 @@ it('a compact copy takes no 12 kB for the key 1000', () => {
   const before = getHeapStatistics().used_heap_size;
   const copies = rows.map(compactCopy);
   expect(getHeapStatistics().used_heap_size - before).toBeLessThan(4000 * copies.length);
+});
+
+it('setting keys compactly gives the same object as assigning them', () => {
+  const names = ['b', '1000', '1001', '2147483648', '40', '4294967295', 'a', '1000'];
+  const record = {};
+  for (const [at, name] of names.entries()) setCompactly(record, name, at);
+  expect(Object.entries(record)).toEqual(
+    Object.entries(Object.fromEntries(names.map((name, at) => [name, at]))),
+  );
 });

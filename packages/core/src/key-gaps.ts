@@ -11,6 +11,8 @@ const sparseSlotsMax = 5000;
 const slotBytes = 8;
 /** Once an object has had this key, V8 keeps its integer keys in a hash table for good. */
 const farKey = 2 ** 31;
+/** The gap before such a key takes little more memory than a hash table. */
+const harmlessKeyMax = 16;
 
 /**
  * Estimates the unused bytes in the backing array of an object's copy, not counting nested objects. For
@@ -41,6 +43,18 @@ export function compactCopy<Fields extends object>(record: Fields): Fields {
   const copy = { [farKey]: undefined, ...record };
   if (!Object.prototype.propertyIsEnumerable.call(record, farKey)) Reflect.deleteProperty(copy, farKey);
   return copy;
+}
+
+/** Does `record[name] = value`, but leaves no large gap before an integer key. */
+export function setCompactly(record: Record<string, unknown>, name: string, value: unknown): void {
+  const index = indexOf(name) ?? 0;
+  const leavesGap =
+    index > harmlessKeyMax && !Object.hasOwn(record, index - 1) && !Object.hasOwn(record, name);
+  if (leavesGap && !Object.hasOwn(record, farKey)) {
+    record[farKey] = undefined;
+    Reflect.deleteProperty(record, farKey);
+  }
+  record[name] = value;
 }
 
 function hasIntegerKey(record: object): boolean {

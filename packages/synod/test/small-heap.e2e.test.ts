@@ -26,6 +26,10 @@ it('a scan that would fill the heap is refused, and changes nothing', async () =
   });
 });
 
+it('objects with integer keys take little memory in the state', async () => {
+  expect(await outcomesOf('small-heap-gaps', 64)).toBe(13_500);
+});
+
 it('the client of an embedded store refuses a flood of calls', async () => {
   const some = ['ok', 'OVERLOADED'];
   expect(await outcomesOf('small-heap-store')).toEqual({ fitting: ['ok'], puts: some, gets: some });

@@ -1,6 +1,7 @@
 /**
  * Estimates the memory that copies of plain data take in V8. It can be ten times their `plainSize`: an array with one
- * element takes 180 bytes, and an empty Map 200. Strings count as nothing, because a copy shares them.
+ * element takes 180 bytes, and an empty Map 200. Strings count as nothing, because a copy shares them. The gaps between
+ * integer keys count although a copy has none, because decoding it from the log creates them for a moment.
  */
 import { gapBytesOf } from '@synod/core/toolkit';
 
