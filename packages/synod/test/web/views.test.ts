@@ -4,8 +4,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { machine } from '../../src/index.js';
 import type { Exposable } from '../../src/node/exposable.js';
 import { fromText, type ViewState } from '../../src/web/view-encoding.js';
-import type { DeclaredView } from '../../src/web/viewer.js';
 import { ViewQueries } from '../../src/web/view-queries.js';
+import type { DeclaredView } from '../../src/web/viewer.js';
 import { manualCluster } from '../support/manual-cluster.js';
 import { isMember, type Rooms, rooms, secretOf } from './rooms.js';
 
