@@ -23,8 +23,14 @@ const localPragmas = /^(optimize|wal_checkpoint|database_list)$/i;
 /** Codes of the errors that are the same on all nodes: SQLITE_ERROR, TOOBIG, CONSTRAINT, MISMATCH and RANGE. */
 const errorsOfStatements = [1, 18, 19, 20, 25];
 
-/** SQLITE_CORRUPT_VTAB, which FTS5 reports if statements have let an index differ from its content table. */
-const errorOfFullTextIndex = 267;
+/** SQLITE_CORRUPT_VTAB, which FTS5 also reports if statements have let an index differ from its content table. */
+const errorOfVirtualTable = 267;
+
+/** SQLITE_FULL, which means that the disk is full, or that AUTOINCREMENT has no key left. */
+const errorOfFullDatabase = 13;
+
+/** After this rowid, SQLite picks the next ones at random. */
+const largestKey = 2n ** 63n - 1n;
 
 /** A state machine that executes transactions on an SQLite file. */
 export class SqliteMachine {
@@ -38,6 +44,8 @@ export class SqliteMachine {
   };
   #file;
   #db;
+  /** The tables that hold the rowids of each written table. Searching for them takes longer than most statements. */
+  #rowidTables = new Map();
 
   /** Opens or creates the file. Keep it inside the node's directory, so that both are moved together. */
   constructor(file) {
@@ -64,6 +72,8 @@ export class SqliteMachine {
       CREATE TABLE IF NOT EXISTS replicated_results (number INTEGER PRIMARY KEY, id TEXT UNIQUE, result TEXT)`);
     if (this.resultOf(id) === undefined) {
       const result = JSON.stringify(this.#transact(statements, isRebuild));
+      // A foreign key of the application must not prevent the deletion of an old result.
+      this.#db.exec('PRAGMA foreign_keys = OFF');
       const insert = this.#db.prepare('INSERT INTO replicated_results (id, result) VALUES (?, ?)');
       const oldest = Number(insert.run(id, result).lastInsertRowid) - resultsMax;
       this.#db.prepare('DELETE FROM replicated_results WHERE number <= ?').run(oldest);
@@ -96,6 +106,8 @@ export class SqliteMachine {
   }
 
   #transact(statements, isRebuild) {
+    // A rollback or a restore may have changed the schema.
+    this.#rowidTables.clear();
     try {
       // While foreign keys are on, DROP TABLE also deletes or changes the rows that refer to the table.
       this.#db.exec(`PRAGMA foreign_keys = ${isRebuild ? 'OFF' : 'ON'}; BEGIN`);
@@ -111,30 +123,57 @@ export class SqliteMachine {
       return { rows };
     } catch (error) {
       // A full or broken disk affects only this node, which must stop instead of skipping the transaction.
-      if (!isSameOnAllNodes(error)) throw error;
+      if (!this.#isSameOnAllNodes(error)) throw error;
       if (this.#db.isTransaction) this.#db.exec('ROLLBACK');
       return { error: error.message };
     }
   }
 
+  #isSameOnAllNodes({ errcode }) {
+    if (errcode !== errorOfVirtualTable)
+      return errcode === undefined || errorsOfStatements.includes(errcode % 256);
+    // Statements can make only an index with the option `content` wrong.
+    return this.query("SELECT 1 FROM sqlite_schema WHERE sql LIKE 'CREATE VIRTUAL%content%=%'").length > 0;
+  }
+
   /** Runs a statement of the application, unless it breaks a rule. */
   #run(sql, parameters, isRebuild) {
+    const written = new Set();
     let refusal;
-    this.#db.setAuthorizer((...access) => {
-      refusal ??= brokenRule(isRebuild, ...access);
+    let rows;
+    this.#db.setAuthorizer((action, name, ...details) => {
+      if (action === constants.SQLITE_INSERT || action === constants.SQLITE_UPDATE) written.add(name);
+      refusal ??= brokenRule(isRebuild, action, name, ...details);
       return refusal === undefined ? constants.SQLITE_OK : constants.SQLITE_DENY;
     });
     try {
       const statement = this.#db.prepare(sql);
       if (statement.sourceSQL.trim() !== sql.trim())
         throw new Error('text after a semicolon is refused: put each statement in a string of its own');
-      return statement.all(...parameters);
+      rows = statement.all(...parameters);
     } catch (error) {
+      // Only COMMIT writes to the disk, so the disk is not the cause.
+      if (error.errcode === errorOfFullDatabase)
+        refusal = `AUTOINCREMENT has reached the key ${largestKey}: use smaller keys, also in sqlite_sequence`;
       // SQLite's own error says only "not authorized".
       throw refusal === undefined ? error : new Error(refusal);
     } finally {
       this.#db.setAuthorizer(null);
     }
+    if (/\b(CREATE|ALTER|DROP)\b/i.test(sql)) this.#rowidTables.clear();
+    for (const table of written) this.#refuseLargestKey(table);
+    return rows;
+  }
+
+  #refuseLargestKey(table) {
+    // A virtual table keeps its rows in shadow tables, whose names begin with its own. `wr` means WITHOUT ROWID.
+    const search = `
+      SELECT format('"%w"', name) AS quoted FROM pragma_table_list
+      WHERE NOT wr AND (type = 'table' AND name = :table OR type = 'shadow' AND instr(name, :table || '_') = 1)`;
+    if (!this.#rowidTables.has(table)) this.#rowidTables.set(table, this.#db.prepare(search).all({ table }));
+    for (const { quoted } of this.#rowidTables.get(table))
+      if (this.#db.prepare(`SELECT 1 FROM ${quoted} WHERE _rowid_ = ${largestKey}`).get())
+        throw new Error(`${table} must not have the key ${largestKey}: use a smaller one`);
   }
 }
 
@@ -154,11 +193,6 @@ function brokenRule(isRebuild, action, name, detail, database, triggerOrView) {
   if (is('DROP_TABLE', 'DROP_VTABLE') && !isRebuild)
     return 'only a rebuild may use DROP TABLE: write the migration as { rebuild: [...] }, or pass isRebuild';
   return undefined;
-}
-
-function isSameOnAllNodes({ errcode }) {
-  if (errcode === undefined || errcode === errorOfFullTextIndex) return true;
-  return errorsOfStatements.includes(errcode % 256);
 }
 
 function unsafeCall(name) {
@@ -190,9 +224,12 @@ function openDatabase(file) {
   if (db.prepare('PRAGMA page_count').get()?.page_count === 0)
     db.exec(`PRAGMA application_id = ${applicationId}`);
   // The node's log makes the transactions durable, so SQLite need not sync each one.
+  // A transaction stays in memory until its commit, so that a full disk cannot fail one of its statements.
   db.exec(`
     PRAGMA journal_mode = WAL;
     PRAGMA synchronous = NORMAL;
+    PRAGMA cache_spill = OFF;
+    PRAGMA temp_store = MEMORY;
     PRAGMA query_only = ON`);
   // Defaults and triggers can call these too. Without `deterministic`, an imported index on one would be malformed.
   for (const name of unsafeFunctions)

@@ -1,4 +1,5 @@
 /** The machine of the guide "Replicate SQLite" without a node: its transactions, and the rules that it enforces. */
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { cleanUp, temporaryDirectory } from '@synod/testing/internal/processes';
@@ -68,15 +69,6 @@ describe('a transaction', () => {
     const { file, machine } = await openMachine();
     expect(() => machine.query('DELETE FROM tickets')).toThrow(/readonly/);
     expect(() => new recipe.SqliteMachine(file)).toThrow(/locked/);
-  });
-
-  it('stops the node if the disk is full', async () => {
-    using exec = vi.spyOn(DatabaseSync.prototype, 'exec');
-    const { run } = await openMachine();
-    await run(sell);
-    // The limit has the effect of a full disk.
-    (exec.mock.contexts.at(-1) as DatabaseSync).exec('PRAGMA max_page_count = 30');
-    await expect(run('INSERT INTO tickets (seat) VALUES (zeroblob(1000000))')).rejects.toThrow(/full/);
   });
 
   it.each<[Statement, RegExp]>([
@@ -170,6 +162,123 @@ it.each<readonly [string, RegExp]>([
   expect(() => machine.query(sql)).toThrow(rule);
   await run(sell);
   expect(seats()).toEqual(['A1', 'A2']);
+});
+
+describe('the largest key', () => {
+  const largest = '9223372036854775807';
+  const tables = `${shows};
+    CREATE TABLE "the ""guests" (id INTEGER PRIMARY KEY);
+    CREATE TABLE codes (id INTEGER PRIMARY KEY) WITHOUT ROWID;
+    CREATE VIEW arrivals AS SELECT 1 AS id;
+    CREATE TRIGGER arrive INSTEAD OF INSERT ON arrivals BEGIN INSERT INTO "the ""guests" VALUES (new.id); END;
+    CREATE VIRTUAL TABLE titles USING fts5(title, content = shows);
+    CREATE VIRTUAL TABLE places USING rtree(id, low, high)`;
+
+  it.each([
+    'INSERT INTO "THE ""GUESTS" VALUES (?)',
+    'INSERT INTO "the ""guests" VALUES (? - 1), (NULL), (NULL)',
+    'INSERT INTO arrivals VALUES (?)',
+    'UPDATE tickets SET rowid = ? WHERE rowid = 1',
+    "INSERT INTO shows VALUES (?, '', '')",
+    "INSERT INTO shows VALUES (?, '', ''), (NULL, '', '')",
+    "INSERT INTO reviews (rowid, text) VALUES (?, '')",
+    "INSERT INTO titles (rowid, title) VALUES (CAST(? AS INTEGER), '')",
+    'INSERT INTO places VALUES (?, 1, 2)',
+  ])('is refused in %s', async (sql) => {
+    const { run, seats } = await openMachine(tables);
+    // SQLite names the inner tables of a virtual table to the authorizer only the first time.
+    for (const _time of [1, 2])
+      expect(await run(sell, [sql, largest])).toEqual({
+        error: expect.stringContaining(`the key ${largest}`),
+      });
+    expect(seats()).toEqual(['A1']);
+    expect(await run("INSERT INTO shows VALUES (NULL, '', '') RETURNING id")).toEqual({ rows: [{ id: 2 }] });
+  });
+
+  it('is allowed in a table that generates no keys', async () => {
+    const { run } = await openMachine(tables);
+    expect(await run(['INSERT INTO codes VALUES (?)', largest])).toEqual({ rows: [] });
+  });
+
+  it('is refused in a table that has just replaced one without rowids', async () => {
+    const { rebuild } = await openMachine(tables);
+    const steps = [
+      'INSERT INTO codes VALUES (1)',
+      'DROP TABLE codes',
+      'CREATE TABLE codes (id INTEGER PRIMARY KEY)',
+    ];
+    expect(await rebuild(...steps, ['INSERT INTO codes VALUES (?)', largest])).toEqual({
+      error: expect.stringContaining(`the key ${largest}`),
+    });
+  });
+
+  it('of an imported table refuses its inserts until the key is corrected', async () => {
+    const { run } = await openMachine(
+      `${shows}; UPDATE tickets SET rowid = ${largest}; UPDATE sqlite_sequence SET seq = ${largest}`,
+    );
+    for (const [insert, correction] of [
+      [sell, 'UPDATE tickets SET rowid = 1'],
+      ["INSERT INTO shows VALUES (NULL, '', '')", 'UPDATE sqlite_sequence SET seq = 1'],
+    ] as const) {
+      expect(await run(insert)).toEqual({ error: expect.stringContaining(`the key ${largest}`) });
+      expect(await run(correction, insert)).toEqual({ rows: [] });
+    }
+  });
+});
+
+it.each(['id', 'result'])('a foreign key to the %s of a result does not stop the node', async (column) => {
+  const { execute, run } = await openMachine(`
+    CREATE TABLE replicated_results (number INTEGER PRIMARY KEY, id TEXT UNIQUE, result TEXT);
+    INSERT INTO replicated_results VALUES (2, 'old', 'old'), (100000, 'recent', '{}')`);
+  const create = `CREATE TABLE audit (of REFERENCES replicated_results (${column}))`;
+  expect(await execute('a', [create])).toEqual({ rows: [] });
+  // The result of this transaction replaces the old one.
+  await run("INSERT INTO audit VALUES ('old')");
+  expect(await run('SELECT min(number) AS first FROM replicated_results')).toEqual({
+    rows: [{ first: 100_000 }],
+  });
+});
+
+describe('a fault of the disk stops the node', () => {
+  it('if the disk is full, which only a commit can notice', async () => {
+    const { file, run } = await openMachine();
+    await run(sell);
+    const { size } = statSync(`${file}-wal`);
+    const { exec } = DatabaseSync.prototype;
+    using _disk = vi.spyOn(DatabaseSync.prototype, 'exec').mockImplementation(function (
+      this: DatabaseSync,
+      sql,
+    ) {
+      if (sql === 'COMMIT') throw Object.assign(new Error('database or disk is full'), { errcode: 13 });
+      exec.call(this, sql);
+    });
+    await expect(run('INSERT INTO tickets (seat) VALUES (zeroblob(10000000))')).rejects.toThrow(/full/);
+    expect(statSync(`${file}-wal`).size).toBe(size);
+  });
+
+  it('if a page is damaged', async () => {
+    const { file, machine, run } = await openMachine(
+      `${shows}; CREATE VIRTUAL TABLE t USING fts5(title, content = shows)`,
+    );
+    const [{ rootpage }] = machine.query("SELECT rootpage FROM sqlite_schema WHERE name = 'tickets'");
+    const restoring = machine.restore();
+    restoring.write(readFileSync(file).fill(0xff, 4096 * (rootpage - 1), 4096 * rootpage));
+    restoring.finish();
+    await expect(run(sell)).rejects.toMatchObject({ errcode: 11 });
+  });
+
+  it('if an index is damaged that no statement can make wrong', async () => {
+    const { file, machine, run } = await openMachine(
+      `${shows}; CREATE VIRTUAL TABLE places USING rtree(id, low, high)`,
+    );
+    const [{ rootpage }] = machine.query("SELECT rootpage FROM sqlite_schema WHERE name = 'places_node'");
+    const restoring = machine.restore();
+    // The end of the page holds the root of the R-tree.
+    const [{ bytes }] = machine.query('SELECT length(data) AS bytes FROM places_node');
+    restoring.write(readFileSync(file).fill(0xff, 4096 * rootpage - bytes, 4096 * rootpage));
+    restoring.finish();
+    await expect(run('INSERT INTO places VALUES (1, 2, 3)')).rejects.toMatchObject({ errcode: 267 });
+  });
 });
 
 describe('a rebuild', () => {
