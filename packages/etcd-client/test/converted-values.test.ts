@@ -117,6 +117,32 @@ describe('update', () => {
     expect(await set(withDouble, stored, { n: 1 })).toEqual(stored);
   });
 
+  it.each<[string, z.ZodType, stored: unknown]>([
+    ['a set', z.array(z.string()).transform((all) => new Set(all)), ['x']],
+    ['a bigint', z.string().transform(BigInt), '1'],
+    ['a map in an object', field(z.object({}).transform(() => new Map())), { a: {} }],
+  ])('names the fix at once beside a field that is read as %s', async (_, type, a) => {
+    const count = (old: object) => ({ ...old, n: 2 });
+    const refused = updated(z.object({ a: type, n: z.number() }), { a, n: 1 }, count);
+    await expect(refused).rejects.toThrow('without a schema');
+    expect(await updated('json', { a, n: 1 }, count)).toEqual({ a, n: 2 });
+  });
+
+  it("does not drop a returned default when it switches a union's member, unless the schema is declared", async () => {
+    const channel = z.discriminatedUnion('kind', [
+      z.object({ kind: z.literal('mail'), retries: z.number().default(3) }),
+      z.object({ kind: z.literal('push'), retries: z.number().optional() }),
+    ]);
+    const toPush = (old: object) => ({ ...old, kind: 'push' });
+    await expect(updated(channel, { kind: 'mail' }, toPush)).rejects.toThrow(/"retries".*without a schema/);
+    expect(await updated(channel, { kind: 'mail', retries: 3 }, toPush)).toEqual({
+      kind: 'push',
+      retries: 3,
+    });
+    expect(await updated(channel, { kind: 'mail' }, () => ({ kind: 'push' }))).toEqual({ kind: 'push' });
+    expect(await updated(channel, { kind: 'mail' }, toPush, declared)).toEqual({ kind: 'push' });
+  });
+
   it('gives no unknown fields to rows that the schema has reordered', async () => {
     const rows = z.array(z.object({ x: z.number().optional(), y: z.number().optional() }));
     const change = vi.fn((old: object) => old);

@@ -10,12 +10,15 @@ const depthMax = 100;
 /**
  * Returns the JSON text of a value.
  *
+ * @param remedyForLoss - The advice for a part that JSON cannot represent.
  * @throws InvalidArgumentError when `JSON.stringify` would silently drop or change a part, such as a `Map` or `NaN`.
  */
-export function toJsonText(value: unknown): string {
+export function toJsonText(value: unknown, remedyForLoss = 'convert it first'): string {
   let reason = 'JSON cannot represent it';
   try {
-    const text: string | undefined = JSON.stringify(value, refuseLoss);
+    const text: string | undefined = JSON.stringify(value, function (this: object, field, part: unknown) {
+      return refuseLoss(this, field, part, remedyForLoss);
+    });
     if (text !== undefined) return text;
   } catch (error) {
     reason = describeThrown(error);
@@ -64,11 +67,11 @@ function isJsonData(value: unknown, depth: number): boolean {
   return true;
 }
 
-function refuseLoss(this: object, field: string, value: unknown): unknown {
-  const remedy = isLost(this, field, value) ? 'convert it first' : remedyForInstance(this, field, value);
+function refuseLoss(holder: object, field: string, value: unknown, remedyForLoss: string): unknown {
+  const remedy = isLost(holder, field, value) ? remedyForLoss : remedyForInstance(holder, field, value);
   if (remedy === undefined) return value;
   const place = field === '' ? '' : ` in ${describeValue(field)}`;
-  const given: unknown = Reflect.get(this, field);
+  const given: unknown = Reflect.get(holder, field);
   throw new Error(
     `JSON cannot represent ${describeValue(given)}${place}: ${given instanceof Promise ? 'await it first' : remedy}`,
   );

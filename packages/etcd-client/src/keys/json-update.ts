@@ -25,6 +25,8 @@ export interface JsonUpdate {
 interface Merged {
   /** The text to store. */
   readonly text: string;
+  /** The text of the function's result. */
+  readonly returned: string;
   /** Takes the schema's output for `text`, and throws unless it has the changed fields as they were returned. */
   demandReadBack(output: unknown): void;
 }
@@ -41,8 +43,13 @@ interface Versions<Form = unknown> {
  *
  * @param source - The stored text, or `undefined` if the key does not exist.
  * @param decoded - What `get` returns for that text.
+ * @param remedyForLoss - The advice for a part of the result that JSON cannot represent.
  */
-export function beginUpdate(source: string | undefined, decoded: unknown): JsonUpdate {
+export function beginUpdate(
+  source: string | undefined,
+  decoded: unknown,
+  remedyForLoss?: string,
+): JsonUpdate {
   const stored = source ?? '{}';
   const outputText = source === undefined ? stored : describeAsJson(decoded);
   // In the usual case the function sees exactly what is stored, so there is nothing to merge.
@@ -55,10 +62,11 @@ export function beginUpdate(source: string | undefined, decoded: unknown): JsonU
   return {
     old,
     merge(value) {
-      const texts = { stored, given, result: toJsonText(value) };
+      const texts = { stored, given, result: toJsonText(value, remedyForLoss) };
       const text = seesAll ? texts.result : JSON.stringify(merge(treesOf(texts, parseExactly)));
       return {
         text,
+        returned: texts.result,
         demandReadBack(output) {
           // A schema omits an unlisted field. One that it sets to `undefined` is converted, or read under another name.
           const read = describeAsJson(output, { keepsUndefined: true });
