@@ -24,6 +24,7 @@ describe('membersMax', () => {
   it('is 10,000 on a server, and a larger input never reaches the schema', async () => {
     const { call, validate } = await connect();
     await expect(call('checked', Array(10_001).fill(0))).rejects.toMatchObject(tooLarge);
+    await expect(call('checked', Array(10_001).fill(0))).rejects.toThrow(/10000 members.*membersMax/);
     await expect(call('wrapped', Array(10_001).fill(0))).rejects.toThrow();
     expect(validate).not.toHaveBeenCalled();
     expect(await call('checked', Array(10_000).fill(0))).toBe('passed');
@@ -67,11 +68,14 @@ describe('membersMax', () => {
 });
 
 describe('bytes', () => {
-  it('is named in the refusal of an undeclared picture', async () => {
+  it.each([
+    ['', picture],
+    ['picture', { picture }],
+    ['files.*.content', { files: [{ content: picture }] }],
+  ])('is advised with the field "%s" in the refusal of an undeclared picture', async (field, input) => {
     const { call } = await connect();
-    await expect(call('checked', { picture })).rejects.toThrow(
-      /more than 10000 members.* bytes .*membersMax/,
-    );
+    await expect(call('checked', input)).rejects.toThrow(`bytes: ["${field}"]`);
+    await expect(call('checked', input)).rejects.not.toThrow('membersMax');
   });
 
   it.each([
@@ -96,4 +100,11 @@ it.each([
   [{ memberMax: 1 }, 'memberMax'],
 ])('withSchema refuses the limits %o', (limits, message) => {
   expect(() => withSchema(z.unknown(), () => {}, limits as InputLimits)).toThrow(message);
+});
+
+it('a File is refused with the way to send its bytes', async () => {
+  const { call } = await connect({ bytes: ['picture'] });
+  await expect(call('checked', { picture: new File([], 'a') })).rejects.toThrow(
+    /picture .* a File.*bytes\(\)/,
+  );
 });

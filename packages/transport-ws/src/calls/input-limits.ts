@@ -2,7 +2,14 @@
  * Limits the input that a schema gets. A schema collects an issue for each wrong member, and an issue takes hundreds of
  * bytes. So an input of a few megabytes could exhaust the heap.
  */
-import { gapBytesOf, parseArray, parseInteger, parseKnown, parseString } from '@synod/core/toolkit';
+import {
+  describeValue,
+  gapBytesOf,
+  parseArray,
+  parseInteger,
+  parseKnown,
+  parseString,
+} from '@synod/core/toolkit';
 import { isPlainObject } from './call-values.js';
 import type { Failure } from './exchange-items.js';
 import type { CallCharge } from './heap-account.js';
@@ -61,18 +68,21 @@ export function refusalOf(
   const declared = new Set(rules.bytePaths.flatMap((path) => valuesAt(input, path)));
   let memberCount = 0;
   let gapBytes = 0;
-  // Each value with the length of the keys that lead to it. A map, because a handler's own value may have cycles.
-  const values = new Map([[input, 0]]);
-  for (const [value, pathLength] of values) {
+  // Each value with the keys that lead to it, and their length. A map, because a handler's own value may have cycles.
+  const values = new Map([[input, { path: '', pathLength: 0 }]]);
+  for (const [value, { path, pathLength }] of values) {
     const members = membersOf(value);
     const isCounted = ArrayBuffer.isView(value) && !declared.has(value);
     const count = isCounted ? keyCountOf(value) : members.length;
     memberCount += count * (1 + Math.floor(pathLength / pathCharacters));
-    if (memberCount > membersMax) return tooManyMembers(membersMax);
+    if (memberCount > membersMax) return tooManyMembers(membersMax, isCounted ? path.slice(1) : undefined);
     const keys = isPlainObject(value) ? Object.keys(value) : [];
     gapBytes += gapBytesOf(keys);
-    for (const [at, member] of members.entries())
-      if (typeof member === 'object') values.set(member, pathLength + (keys[at]?.length ?? 0));
+    for (const [at, member] of members.entries()) {
+      if (typeof member !== 'object') continue;
+      const key = keys[at];
+      values.set(member, { path: `${path}.${key ?? '*'}`, pathLength: pathLength + (key?.length ?? 0) });
+    }
   }
   return charge?.addCopies(gapBytes);
 }
@@ -99,7 +109,14 @@ function keyCountOf(bytes: ArrayBufferView): number {
   return (Reflect.get(bytes, 'length') ?? 0) + Object.keys(Object.getPrototypeOf(bytes)).length;
 }
 
-function tooManyMembers(membersMax: number): Failure {
-  const message = `the input has more than ${membersMax} members, including the elements of typed arrays: send less, or name the field of an upload in the option bytes beside the schema on the server, or raise membersMax there`;
+/** @param field - The undeclared typed array that has exceeded the limit, if one has. */
+function tooManyMembers(membersMax: number, field: string | undefined): Failure {
+  const advice =
+    field === undefined
+      ? 'send less, or raise the option membersMax beside the schema'
+      : `if the schema expects an upload there, add the option bytes: [${describeValue(field)}] beside it`;
+  const cause =
+    field === undefined ? '' : `, counting each element of ${field === '' ? 'it' : describeValue(field)}`;
+  const message = `the input has more than ${membersMax} members${cause}: ${advice}`;
   return { code: 'TOO_LARGE', message, effect: 'none', retryable: false };
 }
