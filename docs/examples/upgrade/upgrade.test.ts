@@ -14,7 +14,7 @@ test('a rolling upgrade keeps the visits', async (context) => {
   const n1 = await upgrade('n1');
   await n1.commands.visit('/home');
   assert.equal(await n1.read((state) => state.pages.get('/home')), 2);
-  const sum = (old: typeof visits1.initial) => old.pages.values().reduce((total, count) => total + count, 0);
+  const sum = ({ pages }: typeof visits1.initial) => [...pages.values()].reduce((all, one) => all + one, 0);
   assert.equal(await n1.read((state) => state.total, { previous: { 1: sum } }), 2);
   await assert.rejects(n1.commands.reset('/home'), { code: 'UNKNOWN_COMMAND' });
 
