@@ -111,7 +111,12 @@ export class SqliteMachine {
     try {
       // While foreign keys are on, DROP TABLE also deletes or changes the rows that refer to the table.
       this.#db.exec(`PRAGMA foreign_keys = ${isRebuild ? 'OFF' : 'ON'}; BEGIN`);
-      const rows = statements.map(([sql, ...parameters]) => this.#run(sql, parameters, isRebuild)).at(-1);
+      const counters = isRebuild ? this.#readCounters() : [];
+      let rows;
+      for (const [sql, ...parameters] of statements) {
+        rows = this.#run(sql, parameters, isRebuild);
+        for (const counter of counters) this.#keepCounter(counter);
+      }
       if (!survivesJson(rows ?? []))
         throw new Error('a result must consist of strings, finite numbers and null: select hex() of a BLOB');
       const orphan = isRebuild && this.#db.prepare('PRAGMA foreign_key_check').get();
@@ -127,6 +132,23 @@ export class SqliteMachine {
       if (this.#db.isTransaction) this.#db.exec('ROLLBACK');
       return { error: error.message };
     }
+  }
+
+  #readCounters() {
+    if (this.query("SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_sequence'").length === 0) return [];
+    return this.query('SELECT name, CAST(seq AS TEXT) AS seq FROM sqlite_sequence');
+  }
+
+  /** Gives a rebuilt table the AUTOINCREMENT counter that DROP TABLE has deleted, so that no key is used twice. */
+  #keepCounter({ name, seq }) {
+    const add = `
+      INSERT INTO sqlite_sequence SELECT name, 0 FROM sqlite_schema
+      WHERE name = ? COLLATE NOCASE AND sql LIKE 'CREATE TABLE%AUTOINCREMENT%'
+        AND name NOT IN (SELECT name FROM sqlite_sequence)`;
+    const raise =
+      'UPDATE sqlite_sequence SET seq = max(seq, CAST(? AS INTEGER)) WHERE name = ? COLLATE NOCASE';
+    this.#db.prepare(add).run(name);
+    this.#db.prepare(raise).run(seq, name);
   }
 
   #isSameOnAllNodes({ errcode }) {

@@ -298,6 +298,28 @@ describe('a rebuild', () => {
   });
 
   it.each([
+    ['copied rows', ['INSERT INTO next SELECT id FROM shows']],
+    ['no rows', []],
+  ])('keeps the counter of AUTOINCREMENT in a table with %s and a view', async (_, copy) => {
+    const { rebuild } = await openMachine(`${shows};
+      INSERT INTO shows (id) VALUES (7);
+      DELETE FROM shows WHERE id = 7;
+      DELETE FROM tickets;
+      CREATE VIEW ids AS SELECT id FROM shows`);
+    const result = await rebuild(
+      'DROP VIEW ids',
+      'CREATE TABLE next (id INTEGER PRIMARY KEY AUTOINCREMENT)',
+      ...copy,
+      'DROP TABLE shows',
+      'ALTER TABLE next RENAME TO shows',
+      'CREATE VIEW ids AS SELECT id FROM shows',
+      'INSERT INTO shows DEFAULT VALUES',
+      'SELECT max(id) AS id FROM ids',
+    );
+    expect(result).toEqual({ rows: [{ id: 8 }] });
+  });
+
+  it.each([
     ['DROP TABLE shows', /rows of tickets would refer to missing rows of shows/],
     ['DELETE FROM shows', /rows of tickets would refer to missing rows of shows/],
     ['DROP TABLE replicated_results', /only the machine may change/],
