@@ -143,6 +143,11 @@ describe('update', () => {
     expect(await updated(channel, { kind: 'mail' }, toPush, declared)).toEqual({ kind: 'push' });
   });
 
+  it('does not advise passing a default that the function has returned', async () => {
+    const refused = updated(field(z.number().default(3)), {}, () => ({ a: 3 }));
+    await expect(refused).rejects.toThrow(/stored value lacks.*: if it is a default, store it/);
+  });
+
   it('gives no unknown fields to rows that the schema has reordered', async () => {
     const rows = z.array(z.object({ x: z.number().optional(), y: z.number().optional() }));
     const change = vi.fn((old: object) => old);

@@ -72,6 +72,20 @@ describe('a text', () => {
   });
 });
 
+it('the function of an update may return a date that a codec has decoded', async () => {
+  const due = z.codec(z.iso.datetime(), z.date(), {
+    decode: (text) => new Date(text),
+    encode: (date) => date.toISOString(),
+  });
+  const task = z.object({ due, n: z.number() });
+  const count = (old: z.output<typeof task>) => ({ ...old, n: 2 });
+  const update = (client: Client) =>
+    client.keys('tasks/', task).update('a', (old) => count(old ?? { due: new Date(0), n: 0 }));
+  expectTypeOf(update).returns.resolves.toHaveProperty('value');
+  const stored = { due: new Date(0).toISOString(), n: 1 };
+  expect(await updated(task, stored, count)).toEqual({ ...stored, n: 2 });
+});
+
 it('at least half of the thirty programs run as they are', () => {
   expect(programs).toHaveLength(30);
   expect(accepted.length).toBeGreaterThanOrEqual(15);

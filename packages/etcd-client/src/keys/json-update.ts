@@ -9,6 +9,8 @@ import { mutableCopy } from './frozen-copy.js';
 import { describeAsJson, isPlainObject, toJsonText } from './json-data.js';
 import { agrees, contains, fieldOf, isEqual, isFields, parseExactly } from './json-tree.js';
 
+const withoutSchema = 'update the stored form through client.keys(prefix) without a schema';
+
 /** An update of a stored value. */
 export interface JsonUpdate {
   /** What the update's function gets. It may change this in place. */
@@ -116,8 +118,8 @@ function merge(versions: Versions): unknown {
     if (!contains(fieldOf(given, name), fieldOf(stored, name)))
       throw refusal(
         name,
-        'is not read as it is stored',
-        ", or as 'text' if JSON.parse rounds a number in it",
+        'is not read as it is stored, for example because the schema trims or converts it',
+        `${withoutSchema}, or as 'text' if JSON.parse rounds a number in it`,
       );
     if (name === undefined) merged = result;
     else fields.push([name, fieldOf(result, name)]);
@@ -136,11 +138,15 @@ function demandReadBack(versions: Versions, read: unknown): void {
       throw refusal(
         name,
         'would not be read as it was returned',
-        ', or, if the schema only trims a text or changes its case, do that in your function',
+        `if the schema only trims a text or changes its case, do that in your function, and otherwise ${withoutSchema}`,
       );
     // The schema may read this field from a stored one with another name, which the update leaves as it is.
     if (hasUnseen && fieldOf(stored, name) === undefined && before !== undefined && isEqual(before, after))
-      throw refusal(name, 'is not stored, and its change would have no effect', ', or return it unchanged');
+      throw refusal(
+        name,
+        'is not stored, and its change would have no effect',
+        `${withoutSchema}, or return it unchanged`,
+      );
   }
 }
 
@@ -153,9 +159,7 @@ function changedFields({ stored, given, result }: Versions): (string | undefined
   return names.filter((name) => !isEqual(fieldOf(given, name), fieldOf(result, name)));
 }
 
-function refusal(name: string | undefined, reason: string, alternative: string): InvalidArgumentError {
+function refusal(name: string | undefined, reason: string, remedy: string): InvalidArgumentError {
   const place = name === undefined ? 'the value' : `the field ${describeValue(name)}`;
-  return new InvalidArgumentError(
-    `update has written nothing, because ${place} ${reason}: update the stored form through client.keys(prefix) without a schema${alternative}`,
-  );
+  return new InvalidArgumentError(`update has written nothing, because ${place} ${reason}: ${remedy}`);
 }

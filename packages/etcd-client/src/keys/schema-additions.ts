@@ -18,14 +18,23 @@ const advice = {
   list: (place: string) => `changes the length of ${place}: pass a list whose length it keeps`,
 };
 
-/** Returns why a write must be refused and what to do, or `undefined` if the schema has added nothing to the JSON text. */
-export function describeAddition(text: string, output: unknown): string | undefined {
+/** Passing a value that equals the default would not help an update, which stores only what it changes. */
+const adviceIfUnchanged = (place: string) =>
+  `adds ${place}, which the stored value lacks and the update leaves unchanged: if it is a default, store it through client.keys(prefix) without a schema`;
+
+/**
+ * Returns why a write must be refused and what to do, or `undefined` if the schema has added nothing to the JSON text.
+ *
+ * @param isReturned - Whether `output` is what the function of an update has returned.
+ */
+export function describeAddition(text: string, output: unknown, isReturned = false): string | undefined {
   // The text is parsed again, because a schema may change its input in place.
   const addition = findAddition(JSON.parse(text), output);
   if (addition === undefined) return undefined;
   const { kind, path } = addition;
   const place = path.length === 0 ? 'the value' : `the field ${describeValue(path.join('.'))}`;
-  return `the schema ${advice[kind](place)}. If the schema generates no ids or times, you can instead declare that with client.keys(prefix, schema, { isDeterministic: true })`;
+  const advise = isReturned && kind === 'field' ? adviceIfUnchanged : advice[kind];
+  return `the schema ${advise(place)}. If the schema generates no ids or times, you can instead declare that with client.keys(prefix, schema, { isDeterministic: true })`;
 }
 
 function findAddition(input: unknown, output: unknown): Addition | undefined {
