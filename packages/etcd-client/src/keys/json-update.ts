@@ -133,7 +133,8 @@ function demandReadBack(versions: Versions, read: unknown): void {
   const hasUnseen =
     isFields(stored) && Object.keys(stored).some((name) => fieldOf(given, name) === undefined);
   for (const name of changedFields(versions)) {
-    const [before, after] = [fieldOf(given, name), fieldOf(read, name)];
+    const before = fieldOf(given, name);
+    const after = fieldOf(read, name);
     if (!agrees(fieldOf(result, name), after))
       throw refusal(
         name,
