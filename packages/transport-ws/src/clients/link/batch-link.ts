@@ -118,21 +118,25 @@ export class BatchLink implements ExchangeLink {
    * Handles a message.
    *
    * @param piecedBytesMax - Maximum length of an item that is continued in further messages.
+   * @returns The number of items that begin in it.
    * @throws DecodeError when it is damaged, or violates the protocol.
    */
-  receive(message: Uint8Array, piecedBytesMax = 0): void {
+  receive(message: Uint8Array, piecedBytesMax = 0): number {
     const reader = new ByteReader(message);
+    let items = 0;
     while (reader.remaining > 0 && !this.isEnded) {
       if (this.#partial !== undefined) {
         this.#receivePiece(this.#partial, reader);
         continue;
       }
+      items++;
       const tag = reader.u8();
       const length = reader.varint();
       if (length <= reader.remaining) this.exchange.receive(tag, reader.raw(length));
       else if (length > piecedBytesMax) throw new DecodeError('an item is truncated');
       else this.#partial = { tag, body: new Uint8Array(length), filled: 0 };
     }
+    return items;
   }
 
   reserve(bytes: number, method: string): Failure | undefined {
