@@ -68,13 +68,15 @@ export interface Client<
     name: Name,
     ...input: InputOf<Views[Name]>
   ): View<OutputOf<Views[Name]>>;
-  /** The underlying client, for its `id` and for further `typedCalls`. */
+  /** The underlying client, for its `id` and for further `typedCalls`. Closing it ends this client too. */
   readonly socket: WebSocketClient;
   /** Refuses further calls, waits until the earlier ones have ended, and closes the connection for good. */
   close(): Promise<void>;
   /** Calls `close`, at the end of a block with `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
+
+const closedMessage = 'the client is closed';
 
 const clock: Clock = {
   now: () => performance.now(),
@@ -123,7 +125,7 @@ export function createClient<Server extends Api>(options: ClientOptions): Client
   });
   async function close(): Promise<void> {
     await commands.close();
-    state.end('CLOSED', 'the client is closed');
+    state.end('CLOSED', closedMessage);
     await socket.close();
   }
   const client = {
@@ -155,6 +157,12 @@ function connect(options: ClientOptions, state: ClientState): WebSocketClient {
       return onEvent(event);
     },
   });
+  // The socket has no event for a close while it is not connected. Calls would wait for it to reconnect.
+  const closeSocket = socket.close.bind(socket);
+  socket.close = async (drain) => {
+    await closeSocket(drain);
+    state.end('CLOSED', closedMessage);
+  };
   // Calls and views report why the socket has failed.
   socket.start().catch(() => undefined);
   state.ended.addEventListener('abort', () => void socket.close().catch(() => undefined));

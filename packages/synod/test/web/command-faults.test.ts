@@ -131,6 +131,20 @@ it('a server that closes answers its open command, and a client that closes wait
   await expect(client.call('order', 'egg')).rejects.toMatchObject({ code: 'CLOSED', effect: 'none' });
 });
 
+it('a client whose socket is closed gets its open answer, and its other calls fail at once', async () => {
+  const { around, reached, resume } = stopOrder('before');
+  const { url } = await openShops({ around });
+  const client = connectTo(url);
+  const outcomes = Promise.allSettled([client.call('order', 'tea'), client.call('order', 'jam')]);
+  await reached;
+  const closed = client.socket.close();
+  resume();
+  await closed;
+  const refusal = { code: 'CLOSED', effect: 'none' };
+  await expect(client.call('order', 'bun', { timeoutMs: 1000 })).rejects.toMatchObject(refusal);
+  expect(await outcomes).toMatchObject([{ value: 1 }, { reason: refusal }]);
+});
+
 it('the calls of a client that the server refuses fail at once', async () => {
   const { url } = await openShops({ authenticate: () => undefined });
   const client = connectTo(url);
