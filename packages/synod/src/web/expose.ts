@@ -124,8 +124,8 @@ export function expose<State, Commands, Old, User extends ClientIdentity>(
   node: Node<State, Commands, Old>,
   options: ExposeOptions<User>,
 ): Exposed<State, Commands, Old, User> {
-  const internals = internalsOf(node);
   const { staleMs = callTimeoutMs, authenticate, ...others } = parseKnown(options, 'options', optionNames);
+  const internals = internalsOf(node);
   parseInteger(staleMs, 'staleMs', 1, timerDelayMsMax);
   parseFunction(authenticate, 'authenticate');
   const availability = new Availability(node, staleMs);
