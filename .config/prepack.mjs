@@ -1,6 +1,7 @@
 // Runs before a package is packed or published, in its directory. Ensures that all files named by `exports` and `bin`
 // exist: the declarations are written by a different build task than the JavaScript, so a built package can still lack
-// them. Also writes the declarations for CommonJS, and makes the links of the README work on a registry.
+// them. Also writes the declarations for CommonJS, leaves out those that no entry point needs, and makes the links of the
+// README work on a registry.
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { pnpm, readJson, say } from './pm.mjs';
@@ -35,6 +36,7 @@ if (!process.exitCode) {
       .map(path.normalize),
   );
   for (const file of copied) copyDeclarations(file, copied);
+  ignoreOtherDeclarations([...copied].flatMap((file) => [file, sourceOf(file)]));
   rewriteReadme();
 }
 
@@ -47,4 +49,10 @@ function copyDeclarations(file, copied) {
       return `${name}.cjs`;
     });
   fs.writeFileSync(file, text);
+}
+
+/** tsc writes declarations for every source file, but users reach only those that an entry point imports. */
+function ignoreOtherDeclarations(needed) {
+  const exceptions = needed.map((file) => `!/${path.relative('dist', file).replaceAll(path.sep, '/')}`);
+  fs.writeFileSync('dist/.npmignore', ['*.d.ts', '*.d.cts', ...exceptions, ''].join('\n'));
 }
