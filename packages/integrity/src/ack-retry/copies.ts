@@ -1,11 +1,17 @@
-/** Copies the bytes that pass between a caller and a sender, so that neither can change those of the other. */
+/** Copies the bytes that pass between a caller and a sender or receiver, so that neither changes those of the other. */
 import type { Segment } from './segments.js';
 
 /**
- * Key of an internal option that makes a sender or a receiver use bytes in place. A stream sets it, because it has
- * copied the bytes already, and does not expose them.
+ * Key of an internal option that makes a sender use bytes in place. A stream sets it, because it has copied the bytes
+ * already, and does not expose them.
  */
 export const sharesBytes = Symbol('sharesBytes');
+
+/**
+ * Key of an internal option of a receiver: a function that gets each block during `step`, instead of the effects. The
+ * block may be a view of the input, so the function must copy it.
+ */
+export const deliverTo = Symbol('deliverTo');
 
 /** Returns copies of blocks. They lie in one buffer, because an allocation costs more than copying a block. */
 export function copyBlocks(blocks: readonly Uint8Array[]): Uint8Array[] {
