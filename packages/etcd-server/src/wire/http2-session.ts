@@ -11,6 +11,7 @@ import { DecodeError } from '@synod/core';
 import { ownCopy } from '@synod/core/toolkit';
 import { ByteQueue } from '@synod/etcd-client/internal/wire';
 import { runWhileOpen, schedulerOf, spendCredit, systemScheduler } from '@synod/node/internal';
+import { PendingMap } from '@synod/node/internal/tasks';
 import { HeaderDecoder, type HeaderList, headerBytesMax } from './hpack.js';
 import {
   defaultWindowBytes,
@@ -87,7 +88,7 @@ export class Http2Session implements StreamOwner {
   readonly #socket: Socket;
   readonly #streamsMax: number;
   readonly #onStream: StreamHandler;
-  readonly #streams = new Map<number, Http2Stream>();
+  readonly #streams = new PendingMap<Http2Stream>();
   readonly #input = new ByteQueue();
   readonly #decoder = new HeaderDecoder();
   readonly #resetIds = new Set<number>();

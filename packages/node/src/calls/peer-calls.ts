@@ -4,6 +4,7 @@
  * each restart. The receiver ignores a call unless its sequence number is the highest so far for that start id. A
  * handler therefore runs at most once for a call, and in the order of the calls.
  */
+
 import {
   type ByteReader,
   ByteWriter,
@@ -29,6 +30,7 @@ import {
 import { OverloadedError } from '../contracts/errors.js';
 import { payloadKinds } from '../contracts/payloads.js';
 import type { Platform } from '../contracts/platform.js';
+import { PendingMap } from '../tasks/pending-map.js';
 import { type CallOptions, checkCall } from './call-table.js';
 import { limitWait } from './limit-wait.js';
 
@@ -83,7 +85,7 @@ export class PeerCalls {
   /** This node's start id. Answers repeat it, so that a late answer to a call from before a restart is ignored. */
   readonly #start: number;
   readonly #handlers = new Map<string, PeerCallHandler>();
-  readonly #open = new Map<number, OpenCall>();
+  readonly #open = new PendingMap<OpenCall>();
   /** Highest sequence number received so far, keyed by the caller's start id. */
   readonly #highest = new Map<number, number>();
   /**

@@ -7,6 +7,7 @@
 export { tryDescriptors } from './free-descriptors.js';
 export { type LimitedTask, limitTask } from './limit-task.js';
 export { loadCode } from './load-code.js';
+export { PendingMap } from './pending-map.js';
 export { sleep } from './sleep.js';
 export { addWork, finishSteps, isStepFull, nextStep } from './steps.js';
 export { isShortage, typedSystemError } from './system-errors.js';
