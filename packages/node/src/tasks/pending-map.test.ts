@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { PendingMap } from './pending-map.js';
 
@@ -23,4 +25,21 @@ it('an iteration skips the values that are deleted meanwhile, and visits new one
     if (map.delete(2)) map.set(3, {});
   }
   expect(visited).toEqual([1, 3]);
+});
+
+it('its deleted values need no full collection', () => {
+  setFlagsFromString('--expose-gc');
+  const collect: (options: { type: 'major' | 'minor' }) => void = runInNewContext('gc');
+  const map = new PendingMap<string[]>();
+  // Moves the map to the old generation.
+  collect({ type: 'major' });
+  collect({ type: 'major' });
+  const before = process.memoryUsage().heapUsed;
+  for (let id = 0; id < 2000; id++) {
+    map.set(id, 'x'.repeat(1000).split(''));
+    map.delete(id - 20);
+  }
+  collect({ type: 'minor' });
+  // The values have 16 MB in all.
+  expect(process.memoryUsage().heapUsed - before).toBeLessThan(3_000_000);
 });
