@@ -4,7 +4,7 @@ import { anchorOf } from '../../.config/markdown.mjs';
 import { codeThemes, colours, footer, headerLinks, logo } from '../brand.js';
 import { writePackagePages } from '../package-pages.js';
 import { showChangesAsCode } from './changed-files.js';
-import { withInheritedColours } from './code-colours.js';
+import { colourStyles, withColourClasses } from './code-colours.js';
 import { withoutUnusedFonts } from './fonts.js';
 import { showWorkingInstall } from './install-commands.js';
 import { translateLinks, translateTagline, wrapPremiseLinks } from './links.js';
@@ -31,6 +31,7 @@ export default defineConfig({
   // check-site.mjs follows the links to the API reference, whose pages VitePress does not know.
   ignoreDeadLinks: [/^\/api\//],
   transformPageData: translateTagline,
+  transformHead: () => [['style', {}, colourStyles()]],
   buildEnd: copyReference,
   head: [
     ['link', { rel: 'icon', href: logo }],
@@ -51,7 +52,7 @@ export default defineConfig({
       const results = new Map<string, string>();
       markdown.options.highlight = (...block) => {
         const key = block.join('\0');
-        const html = results.get(key) ?? withInheritedColours(highlight?.(...block) ?? '');
+        const html = results.get(key) ?? withColourClasses(highlight?.(...block) ?? '');
         results.set(key, html);
         return html;
       };

@@ -22,7 +22,11 @@ let page: Page;
 beforeEach(async (test) => {
   if (!fs.existsSync(site)) skipWithout(test, 'the built site (npm test -- docs)');
   browser ??= await launchBrowser(test);
-  page = await browser.newPage({ viewport: { width: 1440, height: 900 }, reducedMotion: 'reduce' });
+  page = await browser.newPage({
+    viewport: { width: 1440, height: 900 },
+    deviceScaleFactor: 2,
+    reducedMotion: 'reduce',
+  });
   page.on('pageerror', ({ message }) => problems.push(message));
   await page.route('**', (route, request) => {
     const file = fileOf(new URL(request.url()));
@@ -94,6 +98,16 @@ it.for(['light', 'dark'] as const)('has enough contrast in %s colours', async (c
     await page.getByRole('heading').first().waitFor();
     expect(await accessibilityProblems(page, ['color-contrast', 'link-in-text-block'])).toEqual([]);
   }
+});
+
+it('highlights code on a page that the reader reaches by a link', async () => {
+  await openGuide();
+  await page.locator('.VPSidebar').getByRole('link', { name: 'Build a lock service' }).click();
+  await page.getByRole('heading', { name: 'Build a lock service' }).waitFor();
+  const colours = await page
+    .locator('.vp-code span')
+    .evaluateAll((all) => all.map((each) => getComputedStyle(each).color));
+  expect(new Set(colours).size).toBeGreaterThan(4);
 });
 
 it('keeps the choice of light or dark from one part to the other', async () => {
