@@ -9,12 +9,14 @@ export function clippedTexts(page: Page): Promise<readonly string[]> {
   return page.locator('main *, dialog *').evaluateAll((all) =>
     all
       .filter((element) => {
-        const { overflowX, overflowY, contain } = getComputedStyle(element);
+        const { overflowX, overflowY, contain, webkitLineClamp } = getComputedStyle(element);
+        // A clamp hides whole lines. A few pixels come from a font that is higher than its line.
+        const overhang = webkitLineClamp === 'none' ? 1 : 5;
         const hides = (overflow: string) =>
           overflow === 'hidden' || (overflow === 'visible' && contain === 'strict');
         const isClipped =
           (hides(overflowX) && element.scrollWidth > element.clientWidth + 1) ||
-          (hides(overflowY) && element.scrollHeight > element.clientHeight + 1);
+          (hides(overflowY) && element.scrollHeight > element.clientHeight + overhang);
         const canBeOpened = element.closest('.whole-text:has(.text-opener), .sequence button') !== null;
         return (
           isClipped && !canBeOpened && !element.closest('.visually-hidden') && element.textContent?.trim()

@@ -588,6 +588,21 @@ describe('faults', () => {
     },
   );
 
+  it.each([360, 1280])('of all nodes leave labels and addresses readable at %i pixels', async (width) => {
+    for (const node of gateway.nodes) node.isUp = false;
+    const page = await open({ viewport: { width, height: 800 }, deviceScaleFactor: 2 });
+    await card(page, 'n1').getByText('http://127.0.0.1:8711').waitFor();
+    const [left, right] = await page
+      .locator('[data-link^="n1"]')
+      .evaluateAll((all) => all.map((each) => each.getBoundingClientRect()).sort((a, b) => a.x - b.x));
+    expect(left?.right).toBeLessThan(right?.left ?? 0);
+    // The button for a clipped text appears two frames after the text.
+    await page.evaluate(async () => {
+      for (let frame = 0; frame < 4; frame++) await new Promise(requestAnimationFrame);
+    });
+    expect(await page.locator('.process').getByRole('button', { name: 'Show all' }).count()).toBe(0);
+  });
+
   it('have the button that ends them as their next step', async () => {
     const page = await open();
     gateway.diagnosis = { findings: [{ code: 'NODE_DOWN', nodes: ['n2'], next: 'Read its log.' }] };

@@ -32,6 +32,8 @@ interface WholeTextProperties {
 /** More characters than any line can show. The rest stays out of the page, because a value can have megabytes. */
 const lineLengthMax = 400;
 const endLength = 6;
+/** A font can be higher than its line, and then overflows although no line is hidden. This is less than half a line. */
+const overhangPixelsMax = 5;
 
 /** The text, and the button if any of the text is hidden or replaced. */
 export function WholeText(properties: WholeTextProperties) {
@@ -127,7 +129,8 @@ function overflows(element: HTMLElement): boolean {
   // Only a near miss is measured again, because each change of style costs a layout.
   if (whole && opener && element.scrollWidth < whole.clientWidth + opener.clientWidth)
     whole.classList.add('is-measured');
-  const result = element.scrollWidth > element.clientWidth || element.scrollHeight > element.clientHeight + 1;
+  const hasHiddenLine = element.scrollHeight > element.clientHeight + overhangPixelsMax;
+  const result = element.scrollWidth > element.clientWidth || hasHiddenLine;
   whole?.classList.remove('is-measured');
   return result;
 }
