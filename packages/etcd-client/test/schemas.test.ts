@@ -47,6 +47,42 @@ describe.for([
   });
 });
 
+describe('a schema that demands what JSON does not keep', () => {
+  const at = new Date(0);
+
+  it.each<[string, Format, Format]>([
+    ['Zod', z.object({ at: z.date() }), z.object({ at: z.coerce.date() })],
+    ['Valibot', v.object({ at: v.date() }), v.object({ at: v.pipe(v.string(), v.toDate()) })],
+    ['ArkType', type({ at: 'Date' }), type({ at: 'string.date.iso.parse' })],
+    ['a union', z.object({ at: z.date() }).or(z.string()), z.object({ at: z.coerce.date() }).or(z.string())],
+  ])('refuses a date in %s, and the fix works', async (_, strict, fixed) => {
+    const writes = [
+      (schema: Format) => written(schema, { at }),
+      (schema: Format) => updated(schema, undefined, () => ({ at })),
+    ];
+    for (const write of writes) {
+      await expect(write(strict)).rejects.toThrow('z.coerce.date()');
+      expect(await read(fixed, await write(fixed))).toEqual({ at });
+    }
+  });
+
+  it('refuses a URL and a Set, and the fix works', async () => {
+    const [url, set] = [new URL('https://example.com'), new Set([1])];
+    const advice = 'let the schema accept that form';
+    await expect(written(z.array(z.instanceof(URL)), [url])).rejects.toThrow(advice);
+    const urls = z.array(z.string().transform((text) => new URL(text)));
+    expect(await read(urls, await written(urls, [url]))).toEqual([url]);
+    await expect(written(z.set(z.number()), set)).rejects.toThrow(advice);
+    const numbers = z.array(z.number()).transform((all) => new Set(all));
+    expect(await read(numbers, await written(numbers, [...set]))).toEqual(set);
+  });
+
+  it('is not suspected if another field is invalid', async () => {
+    const schema = z.object({ at: z.coerce.date(), n: z.number() });
+    await expect(written(schema, { at, n: '' })).rejects.toThrow(/n: [^.]*$/);
+  });
+});
+
 describe('a text', () => {
   const row = z.object({ name: z.string(), id: z.string().default(() => crypto.randomUUID()) });
   const shorthand = z.preprocess((given) => (typeof given === 'string' ? { name: given } : given), row);

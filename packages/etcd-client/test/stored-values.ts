@@ -15,8 +15,9 @@ export async function updatedText<Old>(
   const before = stored === undefined ? undefined : Buffer.from(stored);
   const edit = format.edit?.(before, before && (await format.decode(before)));
   if (edit === undefined) throw new Error('the format is not JSON');
-  const { bytes, check } = edit.encode(change(edit.old as Old));
-  const decoded = await format.decode(bytes);
+  const changed = change(edit.old as Old);
+  const { bytes, check } = edit.encode(changed);
+  const decoded = await format.decode(bytes, changed);
   check?.(decoded);
   return Buffer.from(bytes).toString();
 }
@@ -35,7 +36,7 @@ export async function updated<Old>(
 export async function written(schema: Format, value: unknown, options?: KeysOptions): Promise<unknown> {
   const format = parseFormat(schema, options);
   const bytes = format.encode(value);
-  const decoded = await format.decode(bytes);
+  const decoded = await format.decode(bytes, value);
   format.check?.(bytes, decoded);
   return JSON.parse(Buffer.from(bytes).toString());
 }

@@ -45,6 +45,15 @@ export function describeAsJson(output: unknown, { keepsUndefined = false } = {})
   }
 }
 
+/** Returns whether JSON replaces an object with the result of its `toJSON`, on a path into a value or below its end. */
+export function isConvertedAt(value: unknown, path: readonly PropertyKey[], depth = 0): boolean {
+  if (typeof value !== 'object' || value === null || depth === depthMax) return false;
+  if ('toJSON' in value && typeof value.toJSON === 'function') return true;
+  const name = path[depth];
+  const parts: unknown[] = name === undefined ? Object.values(value) : [Reflect.get(value, name)];
+  return parts.some((part) => isConvertedAt(part, path, depth + 1));
+}
+
 /** Returns whether a value is an object that inherits nothing of its own kind. It may come from another realm. */
 export function isPlainObject(value: unknown): value is Record<string, unknown> {
   if (typeof value !== 'object' || value === null) return false;
