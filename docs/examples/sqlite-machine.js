@@ -189,13 +189,20 @@ export class SqliteMachine {
 
   #refuseLargestKey(table) {
     // A virtual table keeps its rows in shadow tables, whose names begin with its own. `wr` means WITHOUT ROWID.
+    // The rowid has three names, and a column can take each of them.
     const search = `
-      SELECT format('"%w"', name) AS quoted FROM pragma_table_list
+      SELECT format('"%w"', name) AS quoted, (
+        SELECT column1 FROM (VALUES ('rowid'), ('oid'), ('_rowid_'))
+        WHERE column1 NOT IN (SELECT lower(name) FROM pragma_table_xinfo(list.name))
+      ) AS rowidName FROM pragma_table_list AS list
       WHERE NOT wr AND (type = 'table' AND name = :table OR type = 'shadow' AND instr(name, :table || '_') = 1)`;
     if (!this.#rowidTables.has(table)) this.#rowidTables.set(table, this.#db.prepare(search).all({ table }));
-    for (const { quoted } of this.#rowidTables.get(table))
-      if (this.#db.prepare(`SELECT 1 FROM ${quoted} WHERE _rowid_ = ${largestKey}`).get())
+    for (const { quoted, rowidName } of this.#rowidTables.get(table)) {
+      if (rowidName === null)
+        throw new Error(`the columns rowid, oid and _rowid_ hide the key of ${table}: rebuild it without one`);
+      if (this.#db.prepare(`SELECT 1 FROM ${quoted} WHERE ${rowidName} = ${largestKey}`).get())
         throw new Error(`${table} must not have the key ${largestKey}: use a smaller one`);
+    }
   }
 }
 

@@ -169,6 +169,8 @@ describe('the largest key', () => {
   const tables = `${shows};
     CREATE TABLE "the ""guests" (id INTEGER PRIMARY KEY);
     CREATE TABLE codes (id INTEGER PRIMARY KEY) WITHOUT ROWID;
+    CREATE TABLE notes (id INTEGER PRIMARY KEY, _ROWID_);
+    CREATE TABLE labels (id INTEGER PRIMARY KEY, RowId, oid AS (1));
     CREATE VIEW arrivals AS SELECT 1 AS id;
     CREATE TRIGGER arrive INSTEAD OF INSERT ON arrivals BEGIN INSERT INTO "the ""guests" VALUES (new.id); END;
     CREATE VIRTUAL TABLE titles USING fts5(title, content = shows);
@@ -178,6 +180,8 @@ describe('the largest key', () => {
     'INSERT INTO "THE ""GUESTS" VALUES (?)',
     'INSERT INTO "the ""guests" VALUES (? - 1), (NULL), (NULL)',
     'INSERT INTO arrivals VALUES (?)',
+    'INSERT INTO notes VALUES (?, 1)',
+    'INSERT INTO labels VALUES (?, 1)',
     'UPDATE tickets SET rowid = ? WHERE rowid = 1',
     "INSERT INTO shows VALUES (?, '', '')",
     "INSERT INTO shows VALUES (?, '', ''), (NULL, '', '')",
@@ -198,6 +202,25 @@ describe('the largest key', () => {
   it('is allowed in a table that generates no keys', async () => {
     const { run } = await openMachine(tables);
     expect(await run(['INSERT INTO codes VALUES (?)', largest])).toEqual({ rows: [] });
+  });
+
+  it('is allowed in a column that is only named like the rowid', async () => {
+    const { run } = await openMachine(tables);
+    expect(await run(['INSERT INTO notes VALUES (1, CAST(? AS INTEGER))', largest])).toEqual({ rows: [] });
+  });
+
+  it('cannot be hidden by columns with all names of the rowid', async () => {
+    const { run, rebuild } = await openMachine(tables);
+    const insert = 'INSERT INTO t (id) VALUES (NULL)';
+    await run('CREATE TABLE t (id INTEGER PRIMARY KEY, rowid, oid, _rowid_)');
+    expect(await run(insert)).toEqual({ error: expect.stringContaining('rebuild it without one') });
+    const steps = [
+      'CREATE TABLE next (id INTEGER PRIMARY KEY, rowid, oid, other)',
+      'INSERT INTO next SELECT * FROM t',
+      'DROP TABLE t',
+      'ALTER TABLE next RENAME TO t',
+    ];
+    expect(await rebuild(...steps, insert)).toEqual({ rows: [] });
   });
 
   it('is refused in a table that has just replaced one without rowids', async () => {
