@@ -6,6 +6,7 @@ import { CallRefusedError, type Clock, type Effect, isSynodError, SynodError } f
 import { checkSignal, onAbort, parseKnown, parseTimeout } from '@synod/core/toolkit';
 import type { ClientState } from './client-state.js';
 import { Mutex } from './mutex.js';
+import { createPauses } from './pauses.js';
 import type { CommandAnswer, CommandRequest } from './protocol.js';
 
 /** Options of a command of a client. */
@@ -54,9 +55,7 @@ interface Ending {
 
 /** Default time limit of a call, in milliseconds. */
 export const repeatMs = 60_000;
-/** The longest pause after the first failed attempt. It doubles with each further one, up to `pauseMsMax`. */
-const pauseMsFirst = 50;
-const pauseMsMax = 1000;
+const pauseLimits = { baseMs: 50, delayMsMax: 1000 };
 
 /** The commands of one client. */
 export class CommandQueue {
@@ -126,7 +125,8 @@ export class CommandQueue {
 
   /** Makes attempts until one is answered. Throws the reason of the call's signal once that is aborted. */
   async #repeat(call: OpenCall): Promise<CommandAnswer> {
-    for (let pauseMs = pauseMsFirst; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
+    const pause = createPauses(pauseLimits, this.#parts.clock, this.#parts.random, [call.signal]);
+    for (;;) {
       try {
         const answer = await this.#attempt(call);
         if (!('isSessionLost' in answer)) return answer;
@@ -139,7 +139,7 @@ export class CommandQueue {
         if (!error.retryable) throw errorOfAttempt(call, error);
         call.failure = error;
       }
-      await this.#pause(this.#parts.random() * pauseMs, call.signal);
+      await pause();
     }
   }
 
@@ -163,13 +163,6 @@ export class CommandQueue {
     await this.#parts.state.whenUp(signal);
     checkTime();
     signal.throwIfAborted();
-  }
-
-  async #pause(delayMs: number, signal: AbortSignal): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const stops = [this.#parts.clock.after(delayMs, resolve), onAbort(signal, resolve)];
-    if (!signal.aborted) await promise;
-    for (const stop of stops) stop();
   }
 }
 

@@ -2,6 +2,7 @@
 import { CallRefusedError, type Clock, SynodError } from '@synod/core';
 import { guarded, onAbort, parseFunction } from '@synod/core/toolkit';
 import type { Offline, Update } from '@synod/transport-ws/client';
+import { createPauses } from './pauses.js';
 import { fromText, toText, type ViewState } from './view-encoding.js';
 
 /** What a client knows of a view. Do not change it, because all listeners get the same object. */
@@ -41,9 +42,7 @@ type Show = (snapshot: ViewSnapshot<unknown>) => void;
 const loading = Object.freeze({ status: 'loading' } as const);
 /** A new page can reach an old server, and a value that is too large for the client can shrink again. */
 const retriedCodes = ['NO_SUCH_METHOD', 'TOO_LARGE'];
-/** The longest pause after the first such failure. It doubles with each further one, up to `pauseMsMax`. */
-const pauseMsFirst = 250;
-const pauseMsMax = 5000;
+const pauseLimits = { baseMs: 250, delayMsMax: 5000 };
 
 /** The stores of one client. */
 export class ViewStores {
@@ -75,7 +74,7 @@ export class ViewStores {
   }
 
   async #follow(name: string, input: unknown, signal: AbortSignal, show: Show): Promise<void> {
-    const { ended, follow } = this.#parts;
+    const { ended, clock, follow } = this.#parts;
     let value: unknown;
     const update = (snapshot: ViewSnapshot<unknown>) => {
       value = snapshot.value;
@@ -86,7 +85,8 @@ export class ViewStores {
     if (ended.aborted) return fail();
     const ignoreEnd = onAbort(ended, fail);
     onAbort(signal, ignoreEnd);
-    for (let pauseMs = pauseMsFirst; !signal.aborted && !ended.aborted;) {
+    const pause = createPauses(pauseLimits, clock, Math.random, [signal, ended]);
+    while (!signal.aborted && !ended.aborted) {
       try {
         for await (const item of follow(name, input, signal)) {
           if (item.type === 'offline') update({ status: 'stale', value, error: item.error });
@@ -98,17 +98,8 @@ export class ViewStores {
         update(isRetried ? { status: 'stale', value, error } : { status: 'failed', error });
         if (!isRetried) break;
       }
-      await this.#pause(Math.random() * pauseMs, signal);
-      pauseMs = Math.min(2 * pauseMs, pauseMsMax);
+      await pause();
     }
-  }
-
-  async #pause(delayMs: number, signal: AbortSignal): Promise<void> {
-    const { clock, ended } = this.#parts;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const stops = [clock.after(delayMs, resolve), onAbort(signal, resolve), onAbort(ended, resolve)];
-    if (!signal.aborted && !ended.aborted) await promise;
-    for (const stop of stops) stop();
   }
 }
 
