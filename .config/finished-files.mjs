@@ -1,7 +1,7 @@
 // Applies the `diff` blocks of a tutorial to the files that it saves, for the tutorial's section "The finished files".
+import { parseSteps, writeOf } from './tutorial-steps.ts';
 
 const section = /^(<!-- finished files -->\n)[\s\S]*?^<!-- end finished files -->$/m;
-const steps = /(?<text>.*?)^```(?<language>\w*)\n(?<code>.*?)^```$/gms;
 
 /** Returns a page whose section between the markers shows each changed file in its last form. Throws if a change does not apply. */
 export function withFinishedFiles(page) {
@@ -15,18 +15,14 @@ export function withFinishedFiles(page) {
 }
 
 function changedFiles(page) {
+  const contents = new Map();
   const files = new Map();
-  for (const { groups } of page.matchAll(steps)) {
-    const { text, language, code } = groups;
-    const saved = /[Ss]ave\sthis\sas\s`(.+?)`/.exec(text)?.[1];
-    if (saved !== undefined) files.set(saved, { name: saved, language, code, isChanged: false });
-    if (language !== 'diff') continue;
-    const name = [...text.matchAll(/\bIn `(.+?)`/g)].at(-1)?.[1];
-    const before = code.replace(/^\+.*\n|^[- ]/gm, '');
-    const after = code.replace(/^-.*\n|^[+ ]/gm, '');
-    const parts = files.get(name)?.code.split(before) ?? [];
-    if (parts.length !== 2) throw new Error(`${name} must contain these lines exactly once:\n${before}`);
-    Object.assign(files.get(name), { code: parts.join(after), isChanged: true });
+  for (const step of parseSteps(page)) {
+    const write = writeOf(step, contents);
+    if (write === undefined) continue;
+    const { language } = write.isChange ? files.get(write.name) : step;
+    contents.set(write.name, write.code);
+    files.set(write.name, { ...write, language });
   }
-  return [...files.values()].filter(({ isChanged }) => isChanged);
+  return [...files.values()].filter(({ isChange }) => isChange);
 }

@@ -77,7 +77,7 @@ beforeAll(async () => {
     await mkdir(dirname(join(project, file)), { recursive: true });
     await writeFile(join(project, file), text);
   }
-  for (const script of ['tidy.mjs', 'markdown.mjs', 'finished-files.mjs', 'pm.mjs'])
+  for (const script of ['tidy.mjs', 'markdown.mjs', 'finished-files.mjs', 'tutorial-steps.ts', 'pm.mjs'])
     await cp(join(root, '.config', script), join(project, '.config', script));
   await symlink(join(root, 'node_modules'), join(project, 'node_modules'));
   const tidy = new Subprocess([process.execPath, join(project, '.config/tidy.mjs')]);

@@ -20,18 +20,9 @@ import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { reservePorts, Subprocess, temporaryDirectory } from '@synod/testing/internal/processes';
 import { expect } from 'vitest';
-
-/** A code block, with the text between the previous block and it. */
-export interface Step {
-  readonly text: string;
-  readonly language: string;
-  readonly code: string;
-  /** For a `diff` block on the site: the lines that `code` replaces. */
-  readonly replaced?: string;
-}
+import { parseSteps, type Step, writeOf } from '../../.config/tutorial-steps.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const steps = /(?<text>.*?)(?:^```(?<language>\w*)\n(?<code>.*?)^```$|(?!.))/gms;
 const instructions =
   /Stop (all programs|`[^`]+`(?:(?:,| and)\s`[^`]+`)*)\swith\sCtrl-C|Delete the folder `(.+?)`/g;
 const portNumbers = /\b[789]\d{3}\b/g;
@@ -49,12 +40,7 @@ export async function followTutorial(page: string, change = (text: string) => te
 
 /** Returns the steps of a Markdown file. The last ones have the text after the last block, and no code. */
 export async function stepsOf(page: string, change = (text: string) => text): Promise<Step[]> {
-  const markdown = change(await fs.readFile(path.join(root, page), 'utf8'));
-  return [...markdown.matchAll(steps)].map(({ groups: { text = '', language = '', code = '' } = {} }) => ({
-    text,
-    language,
-    code,
-  }));
+  return parseSteps(change(await fs.readFile(path.join(root, page), 'utf8')));
 }
 
 /** Executes steps, beginning in an empty folder that stands for the clone. Call `cleanUp` after the test. */
@@ -106,19 +92,16 @@ export class Reader {
   }
 
   /** Executes the instructions in the text of a step, and then its block. */
-  async follow({ text, language, code, replaced }: Step): Promise<void> {
+  async follow(step: Step): Promise<void> {
+    const { text, language, code } = step;
     for (const [, programs, folder] of text.matchAll(instructions)) {
       if (programs !== undefined) await this.#stop(programs);
       if (folder !== undefined) await fs.rm(path.join(this.folder, folder), { recursive: true });
     }
-    const saved = /[Ss]ave\sthis\sas\s`(.+?)`/.exec(text)?.[1];
-    const changed = [...text.matchAll(/\bIn `(.+?)`/g)].at(-1)?.[1] ?? '';
+    const write = writeOf(step, this.#files);
     const finished = /<summary><code>(.+?)<\/code><\/summary>\s*$/.exec(text)?.[1];
-    if (saved !== undefined) await this.#save(saved, code);
+    if (write !== undefined) await this.#save(write.name, write.code);
     else if (finished !== undefined) expect(code, `the finished ${finished}`).toBe(this.#files.get(finished));
-    else if (replaced !== undefined) await this.#edit(changed, replaced, code);
-    else if (language === 'diff')
-      await this.#edit(changed, code.replace(/^\+.*\n|^[- ]/gm, ''), code.replace(/^-.*\n|^[+ ]/gm, ''));
     else if (language === 'sh') for (const line of code.trim().split('\n')) await this.#run(line);
     else if (language === 'text') await this.#expect(code, /<!-- varies (.+) -->/.exec(text)?.[1]);
   }
@@ -136,12 +119,6 @@ export class Reader {
     }
     this.#files.set(name, code);
     await fs.writeFile(path.join(this.folder, name), this.withFreePorts(code));
-  }
-
-  async #edit(name: string, before: string, after: string): Promise<void> {
-    const parts = this.#files.get(name)?.split(before) ?? [];
-    expect(parts.length - 1, `occurrences in ${name} of:\n${before}`).toBe(1);
-    await this.#save(name, parts.join(after));
   }
 
   async #run(line: string): Promise<void> {
@@ -214,6 +191,7 @@ async function createProject(folder: string): Promise<void> {
 async function link(packages: readonly string[], project: string): Promise<void> {
   for (const name of packages) {
     const place = path.join(project, 'node_modules', name);
+    if (existsSync(place)) continue;
     await fs.mkdir(path.dirname(place), { recursive: true });
     await fs.symlink(await fs.realpath(installed(name)), place, 'junction');
   }

@@ -1,7 +1,9 @@
 /** Follows each tutorial, and the first steps of the READMEs, from an empty folder. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { cleanUp } from '@synod/testing/internal/processes';
 import { afterEach, expect, it } from 'vitest';
-import { followTutorial } from './tutorial-runner.js';
+import { followSteps, followTutorial } from './tutorial-runner.js';
 
 afterEach(cleanUp);
 
@@ -27,6 +29,11 @@ it('every example of the main README prints what it shows', async () => {
   await followTutorial('README.md', (text) =>
     text.slice(text.indexOf('## Install'), text.indexOf('### The backend of a web page')),
   );
+});
+
+it('a page may install a package twice', async () => {
+  const reader = await followSteps([{ text: '', language: 'sh', code: 'npm install zod\nnpm install zod' }]);
+  expect(readdirSync(join(reader.folder, 'node_modules'))).toEqual(['zod']);
 });
 
 it('the log shipper works as its tutorial shows, and when either end is killed during a transfer', async () => {
