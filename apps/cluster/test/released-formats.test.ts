@@ -3,6 +3,7 @@
  * bytes that a leader has sent to a follower. `SYNOD_RECORD_RELEASE=NAME` adds the fixtures of the current build.
  * `0.1` has format version 1 (commit 5882c4f4), and `0.1-format-2` has version 2 (commit 7ba6ad86).
  * `0.1-without-at` is from commit 8878bcfb, whose machines have neither timers for a time of day nor sessions of clients.
+ * `0.1-with-at` has both.
  */
 import { once } from 'node:events';
 import { existsSync, readdirSync } from 'node:fs';
@@ -49,6 +50,7 @@ const passwords = { root: 'secret', reader: 'pässwörd 🔑' };
 const machine = [process.execPath, fileURLToPath(new URL('released-machine.mjs', import.meta.url))];
 const records = fileURLToPath(new URL('released-records.mjs', import.meta.url));
 const timers = [process.execPath, fileURLToPath(new URL('released-timers.mjs', import.meta.url))];
+const clients = [process.execPath, fileURLToPath(new URL('released-clients.mjs', import.meta.url))];
 
 afterEach(cleanUp);
 
@@ -86,6 +88,16 @@ describe.each(recorded ? [] : readdirSync(folder))('release %s', (release) => {
       const { directory, fixture } = await unpack(timersFile(engine));
       expect(fixture.printed).toContain("rung: [ 'in a snapshot', 'in the log' ]");
       expect(await runCommand(...timers, directory, engine)).toBe(fixture.printed);
+    },
+  );
+
+  const clientsFile = (engine: string) => path.join(folder, release, `clients-${engine}.json.gz`);
+  test.for(engines.filter((engine) => existsSync(clientsFile(engine))))(
+    'a machine with %s repeats its answers and refusals to clients, and fires its timers for a time of day',
+    async (engine) => {
+      const { directory, fixture } = await unpack(clientsFile(engine));
+      expect(fixture.printed).toContain("{ rung: [ 'in a snapshot', 'in the log' ], count: 2 }");
+      expect(await runCommand(...clients, directory, engine)).toBe(fixture.printed);
     },
   );
 
@@ -200,6 +212,13 @@ describe.runIf(recorded)('records (needs SYNOD_RECORD_RELEASE with the name of a
     for (const mode of ['write', 'crash']) await runCommand(...timers, directory, engine, mode);
     const files = await filesOf(directory);
     await save(`timers-${engine}`, { files, printed: await runCommand(...timers, directory, engine) });
+  });
+
+  test.for(engines)('sessions of clients and timers for a time of day with %s', async (engine) => {
+    const directory = await temporaryDirectory('clients');
+    await runCommand(...clients, directory, engine, 'write');
+    const files = await filesOf(directory);
+    await save(`clients-${engine}`, { files, printed: await runCommand(...clients, directory, engine) });
   });
 });
 
