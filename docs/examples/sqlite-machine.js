@@ -199,7 +199,7 @@ export class SqliteMachine {
     if (!this.#rowidTables.has(table)) this.#rowidTables.set(table, this.#db.prepare(search).all({ table }));
     for (const { quoted, rowidName } of this.#rowidTables.get(table)) {
       if (rowidName === null)
-        throw new Error(`the columns rowid, oid and _rowid_ hide the key of ${table}: rebuild it without one`);
+        throw new Error(`${table} has the columns rowid, oid and _rowid_: rebuild it without one`);
       if (this.#db.prepare(`SELECT 1 FROM ${quoted} WHERE ${rowidName} = ${largestKey}`).get())
         throw new Error(`${table} must not have the key ${largestKey}: use a smaller one`);
     }
