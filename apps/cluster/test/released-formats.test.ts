@@ -3,7 +3,7 @@
  * bytes that a leader has sent to a follower. `SYNOD_RECORD_RELEASE=NAME` adds the fixtures of the current build.
  * `0.1` has format version 1 (commit 5882c4f4), and `0.1-format-2` has version 2 (commit 7ba6ad86).
  * `0.1-without-at` is from commit 8878bcfb, whose machines have neither timers for a time of day nor sessions of clients.
- * `0.1-with-at` has both.
+ * `0.1-with-at` has both, and its nodes forward writes in batches.
  */
 import { once } from 'node:events';
 import { existsSync, readdirSync } from 'node:fs';
@@ -36,8 +36,9 @@ interface Fixture {
 
 const folder = fileURLToPath(new URL('golden/releases', import.meta.url));
 const recorded = process.env.SYNOD_RECORD_RELEASE;
-/** Its nodes speak version 1 of the transport's protocol, so only its files can be read. */
+/** The nodes of these releases speak an earlier protocol, so only their files can be read. */
 const firstProtocolRelease = '0.1';
+const releasesWithoutBatches = ['0.1-format-2', '0.1-transport-2', '0.1-without-at'];
 const engines = ['raft', 'paxos'] as const;
 /** The log contains these addresses. No other test uses this host. */
 const host = '127.77.0.1';
@@ -55,7 +56,7 @@ const clients = [process.execPath, fileURLToPath(new URL('released-clients.mjs',
 afterEach(cleanUp);
 
 describe.each(recorded ? [] : readdirSync(folder))('release %s', (release) => {
-  const connectable = release === firstProtocolRelease ? [] : engines;
+  const connectable = [firstProtocolRelease, ...releasesWithoutBatches].includes(release) ? [] : engines;
   test.for(connectable)('a store with %s reads its snapshot, its log and its messages', async (engine) => {
     const { directory, fixture } = await unpack(path.join(folder, release, `store-${engine}.json.gz`));
     const { snapshot } = (await useWalDirectory(directory, readWal)).state;
@@ -131,14 +132,24 @@ test.for(recorded ? [] : engines)(
     expect(String(await once(socket, 'data'))).toContain('n1 supports 1 to 1: upgrade the older one');
     socket.destroy();
     await node.stop();
-
-    // Without its leader, the node applies the end of its log only as the sole member.
-    expect((await runSynod(['recover-quorum', '--data', directory, '--yes'])).code).toBe(0);
-    const { url } = await startNode('n2', engine, directory, 400);
-    const keys = Array.from({ length: stored }, (_, at) => ({ ...entry(at), modRevision: at + 2 }));
-    await expect.poll(() => fetchJson(`${url}/v1/kv`)).toMatchObject({ keys });
+    await expectStoredKeys(engine, directory);
   },
 );
+
+describe.each(recorded ? [] : releasesWithoutBatches)('release %s', (release) => {
+  test.for(engines)('a store with %s opens, and refuses its leader', async (engine) => {
+    const { directory, fixture } = await unpack(path.join(folder, release, `store-${engine}.json.gz`));
+    const { snapshot } = (await useWalDirectory(directory, readWal)).state;
+    expect(snapshot?.membership.assignments?.map(({ id }) => id)).toEqual(['n1', 'n2']);
+    const { node, peerPort } = await startNode('n2', engine, directory);
+    await node.printed('"started"');
+    const socket = await replay(fixture.sent ?? [], peerPort);
+    await node.printed('n1 uses version 1 of the protocol between nodes, this node version 2');
+    socket.destroy();
+    await node.stop();
+    await expectStoredKeys(engine, directory);
+  });
+});
 
 describe.runIf(recorded)('records (needs SYNOD_RECORD_RELEASE with the name of a new release)', () => {
   test.for(engines)('a store with %s', async (engine) => {
@@ -221,6 +232,14 @@ describe.runIf(recorded)('records (needs SYNOD_RECORD_RELEASE with the name of a
     await save(`clients-${engine}`, { files, printed: await runCommand(...clients, directory, engine) });
   });
 });
+
+/** Without its leader, a node applies the end of its log only as the sole member. */
+async function expectStoredKeys(engine: string, directory: string): Promise<void> {
+  expect((await runSynod(['recover-quorum', '--data', directory, '--yes'])).code).toBe(0);
+  const { url } = await startNode('n2', engine, directory, 400);
+  const keys = Array.from({ length: stored }, (_, at) => ({ ...entry(at), modRevision: at + 2 }));
+  await expect.poll(() => fetchJson(`${url}/v1/kv`)).toMatchObject({ keys });
+}
 
 /** Sends recorded bytes to a peer port. */
 async function replay(chunks: readonly string[], port: number): Promise<net.Socket> {

@@ -2,43 +2,45 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { systemClock, systemDefer } from '../tasks/system-clock.js';
 import { BatchWindow } from './batch-window.js';
 
-let window: BatchWindow;
-/** Functions that end the started requests with their position in this list. */
-let started: (() => void)[];
+let window: BatchWindow<number>;
+let batches: (readonly number[])[];
+/** A function for each request in flight, which ends it. */
+let ends: (() => void)[];
+let last: number;
 
 beforeEach(() => {
   vi.useFakeTimers();
-  window = new BatchWindow({ clock: systemClock, defer: systemDefer });
-  started = [];
+  window = new BatchWindow({ clock: systemClock, defer: systemDefer }, (requests, onEnd) => {
+    batches.push(requests);
+    ends.push(...requests.map(() => onEnd));
+  });
+  batches = [];
+  ends = [];
+  last = 0;
 });
 afterEach(() => void vi.useRealTimers());
 
-/** Submits requests in one event-loop iteration. */
-async function submit(count: number): Promise<{ results: Promise<number>[] }> {
-  const start = () => new Promise<number>((resolve) => started.push(resolve.bind(undefined, started.length)));
-  const results = Array.from({ length: count }, () => window.run(start));
+/** Adds requests in one event-loop iteration. */
+async function submit(count: number): Promise<void> {
+  for (let left = count; left > 0; left--) window.add(++last);
   await vi.advanceTimersByTimeAsync(0);
-  return { results };
 }
 
 it('does not delay requests while few are in flight', async () => {
   for (const count of [1, 2, 10]) await submit(count);
-  expect(started).toHaveLength(13);
+  expect(batches.map(({ length }) => length)).toEqual([1, 2, 10]);
 });
 
 it('starts the next batch in order when the previous one has ended', async () => {
-  await submit(10);
-  const { results } = await submit(5);
-  expect(started).toHaveLength(10);
-  for (const end of started.splice(0)) end();
+  for (const count of [10, 2, 3]) await submit(count);
+  expect(batches).toHaveLength(1);
+  for (const end of ends.splice(0)) end();
   await vi.advanceTimersByTimeAsync(0);
-  for (const end of started) end();
-  expect(await Promise.all(results)).toEqual([0, 1, 2, 3, 4]);
+  expect(batches[1]).toEqual([11, 12, 13, 14, 15]);
 });
 
-it('does not wait for slow requests, and passes on errors', async () => {
-  await submit(10);
-  const failure = window.run(() => Promise.reject(new Error('refused'))).catch(String);
+it('does not wait for slow requests', async () => {
+  for (const count of [10, 1]) await submit(count);
   await vi.advanceTimersByTimeAsync(4);
-  expect(await failure).toBe('Error: refused');
+  expect(batches[1]).toEqual([11]);
 });

@@ -1,5 +1,5 @@
 /** Counts the application's writes in flight, so that a closing node can let them finish. */
-import type { Clock, NodeId } from '@synod/core';
+import type { Clock, NodeId, SynodError } from '@synod/core';
 import { ClosedError } from '../contracts/errors.js';
 import { sleep } from '../tasks/sleep.js';
 import type { FloodLimit } from './flood-limit.js';
@@ -21,16 +21,27 @@ export class OpenWrites {
   }
 
   /**
-   * Runs one write. A closing node refuses new writes, except while a call of `retry` is in progress, because the write
-   * may be one of that call's attempts.
+   * Counts a new write until {@link OpenWrites.end}, or returns the reason to refuse it. A closing node refuses new
+   * writes, except while a call of `retry` is in progress, because the write may be one of that call's attempts.
    */
-  run<Value>(write: () => Promise<Value>): Promise<Value> {
-    if (this.#refusal !== undefined && this.#retries === 0) return Promise.reject(this.#refusal);
+  begin(): SynodError | undefined {
+    if (this.#refusal !== undefined && this.#retries === 0) return this.#refusal;
     const overload = this.#limit.refusal(this.#writes);
-    if (overload !== undefined) return Promise.reject(overload);
+    if (overload === undefined) this.#writes++;
+    return overload;
+  }
+
+  /** Ends a write that {@link OpenWrites.begin} has accepted. */
+  readonly end = (): void => {
+    this.#writes--;
+  };
+
+  /** Runs one write, unless it is refused. */
+  run<Value>(write: () => Promise<Value>): Promise<Value> {
+    const refusal = this.begin();
+    if (refusal !== undefined) return Promise.reject(refusal);
     const outcome = write();
-    this.#writes++;
-    outcome.then(this.#onSettled, this.#onSettled);
+    outcome.then(this.end, this.end);
     return outcome;
   }
 
@@ -45,14 +56,10 @@ export class OpenWrites {
     }
   }
 
-  /** Refuses new calls (see `run` for the exception). Waits for open ones, at most until `endMs` or the node ends. */
+  /** Refuses new calls (see `begin` for the exception). Waits for open ones, at most until `endMs` or the node ends. */
   async drain(clock: Clock, endMs: number, ended: AbortSignal): Promise<void> {
     this.#refusal = new ClosedError(`node ${this.#id}`);
     while (this.#writes + this.#retries > 0 && clock.now() < endMs && !ended.aborted)
       await sleep(clock, pollMs, ended);
   }
-
-  readonly #onSettled = (): void => {
-    this.#writes--;
-  };
 }

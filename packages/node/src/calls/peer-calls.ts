@@ -11,7 +11,6 @@ import {
   type Effect,
   type Fingerprint,
   InvalidArgumentError,
-  isSynodError,
   type NodeId,
   SynodError,
 } from '@synod/core';
@@ -33,6 +32,7 @@ import type { Platform } from '../contracts/platform.js';
 import { PendingMap } from '../tasks/pending-map.js';
 import { type CallOptions, checkCall } from './call-table.js';
 import { limitWait } from './limit-wait.js';
+import { readError, remoteError, writeError } from './remote-errors.js';
 
 /**
  * Answers a call. If it throws a SynodError, the caller gets its code and message. Throw a `CallRefusedError` to
@@ -69,13 +69,6 @@ const unsentBytesMax = 64 * 2 ** 20;
 const shortAnswerBytesMax = 1024;
 /** Maximum number of start ids for which the highest sequence number is remembered. */
 const startsMax = 1024;
-/** Error codes of a node that no longer serves calls. A remote caller gets `PEER_STOPPED` and can try another node. */
-export const stoppedCodes: readonly string[] = [
-  'CLOSED',
-  'REPLICA_FAILED',
-  'STATE_DIVERGED',
-  'STATE_DISPUTED',
-];
 
 /** The calls of one node. */
 export class PeerCalls {
@@ -236,12 +229,7 @@ export class PeerCalls {
     const call = start === this.#start ? this.#open.get(number) : undefined;
     if (call?.to !== from) return;
     if (type === types.answer) call.answered(reader.raw(reader.remaining));
-    else {
-      const code = reader.string();
-      const message = reader.string();
-      const effect: Effect = reader.boolean() ? 'unknown' : 'none';
-      call.reject(new SynodError({ code, message, effect, retryable: reader.boolean() }));
-    }
+    else call.reject(readError(reader));
     this.#remove(number, call);
     if (this.#unsent.size > 0) this.#sendUnsent();
   }
@@ -321,7 +309,7 @@ export class PeerCalls {
       })
       .catch((thrown: unknown) => {
         const writer = this.#begin(types.failure, start, number);
-        writeError(writer, thrown, this.#platform.transport.local);
+        writeError(writer, remoteError(thrown, transport.local));
         transport.send(from, writer.view());
       });
   }
@@ -383,15 +371,4 @@ function checkAnswer(answer: Uint8Array): Uint8Array {
 
 function retryable(code: string, message: string): SynodError {
   return new SynodError({ code, message, retryable: true });
-}
-
-function writeError(writer: ByteWriter, thrown: unknown, id: NodeId): void {
-  const error = isSynodError(thrown)
-    ? thrown
-    : new SynodError({ code: 'OUTCOME_UNKNOWN', message: describeThrown(thrown), effect: 'unknown' });
-  const hasStopped = stoppedCodes.includes(error.code);
-  writer.string(hasStopped ? 'PEER_STOPPED' : error.code.toWellFormed());
-  writer.string((hasStopped ? `${id} answered: ${error.message}` : error.message).toWellFormed());
-  writer.boolean(error.effect === 'unknown');
-  writer.boolean(hasStopped || error.retryable);
 }
