@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Counter } from './counter.js';
 import { engineNames } from './engines.js';
 import { ids, Nodes, type StartOptions, stop } from './nodes.js';
+import { settled } from './scripted-engine.js';
 
 /** Remembers the first byte of the command at each index. */
 class Recorder extends Counter {
@@ -102,5 +103,29 @@ describe.each(engineNames)('%s', (engine) => {
       Array(3).fill({ code: 'NO_ANSWER', effect: 'unknown' }),
     );
     expect((leader.machine as Counter).total).toBe(6);
+  });
+
+  it('keeps the order of a submitted command and a proposed one', async () => {
+    const { leader, applied, outcomesOf } = await cluster();
+    const first = leader.submit(Uint8Array.of(1));
+    const second = leader.propose(Uint8Array.of(2)).then(({ index }) => index);
+    await outcomesOf([first, second]);
+    expect(applied()).toEqual([1, 2]);
+  });
+
+  it('refuses a flood of large commands while it lasts, instead of keeping a copy of each', async () => {
+    const { leader, outcomesOf } = await cluster({ limits: { pendingBytesMax: 2 ** 20 } });
+    const command = new Uint8Array(2 ** 19);
+    const submitted = numbers(100).map(() => leader.submit(command));
+    const refusedInFlood = leader.metrics().proposalsFailed;
+    await outcomesOf(submitted);
+    expect(refusedInFlood).toBeGreaterThan(75);
+  });
+
+  it.each(['leader', 'follower'] as const)('ends a waiting command when its %s stops', async (role) => {
+    const { [role]: node } = await cluster();
+    const outcome = node.submit(Uint8Array.of(1)).catch((error: unknown) => error);
+    await node.stop();
+    expect(await Promise.race([outcome, settled()])).toMatchObject({ code: 'CLOSED', effect: 'none' });
   });
 });

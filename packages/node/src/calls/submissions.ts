@@ -55,14 +55,17 @@ type Batch = [Submission, ...Submission[]];
 /** Gives a command that has started its outcome. */
 type End = (submission: Submission, outcome: LogIndex | Error) => void;
 
-const method = 'batch';
+const method = 'submitBatch';
 /** Maximum size of a call with several commands, in bytes. */
 const batchBytesMax = 64 * 1024;
+/** Commands of this total size wait no longer, because no limit on pending bytes counts them until they start. */
+const waitingBytesMax = 8 * 2 ** 20;
 
 /** The submitted commands of one node. They reach the leader's log in the order of their submission. */
 export class Submissions {
   readonly #deps: Dependencies;
   readonly #window: BatchWindow<Submission>;
+  #waitingBytes = 0;
 
   constructor(deps: Dependencies) {
     this.#deps = deps;
@@ -110,12 +113,15 @@ export class Submissions {
 
   #add(submission: Submission): void {
     const refusal = this.#deps.openWrites.begin();
-    if (refusal === undefined) this.#window.add(submission);
-    else submission.reject(refusal);
+    if (refusal !== undefined) return submission.reject(refusal);
+    this.#window.add(submission);
+    this.#waitingBytes += submission.command.length;
+    if (this.#waitingBytes >= waitingBytesMax) this.startWaiting();
   }
 
   #start(submissions: readonly Submission[], onEnd: () => void): void {
     const { id, openWrites, commandBytesMax } = this.#deps;
+    this.#waitingBytes = 0;
     const end: End = ({ resolve, reject }, outcome) => {
       openWrites.end();
       onEnd();
