@@ -53,8 +53,8 @@ export const storageBugs: readonly PlantedBug[] = [
   ),
   inWal('checksum-not-checked', 'accepts a record with a wrong checksum (Ganesan and others, FAST 2017)', {
     file: 'integrity/frame.ts',
-    from: 'if (!frameCheckHolds(bytes, offset, end)) return damaged.payload;',
-    to: '',
+    from: 'const payload = verifiedPayloadOf(bytes, offset);',
+    to: 'const payload = payloadOf(bytes, offset);',
   }),
   inWal(
     'tail-cut-at-damage',
