@@ -12,6 +12,7 @@ import { notices } from './notices.js';
 import { copyReference, noExcerptsOfReference, referenceInSearch } from './reference.js';
 import { search } from './search.js';
 import { page, sidebar } from './sidebar.js';
+import { warningsAsErrors } from './warnings.js';
 
 writePackagePages();
 
@@ -60,7 +61,7 @@ export default defineConfig({
   },
   vue: { features: { componentIdGenerator: shortId } },
   vite: {
-    plugins: [referenceInSearch(), noExcerptsOfReference(), notices()],
+    plugins: [referenceInSearch(), noExcerptsOfReference(), notices(), warningsAsErrors()],
     css: { postcss: { plugins: [withoutUnusedFonts] } },
     // The playground is compiled from the sources of the packages.
     resolve: { conditions: ['@synod/source'] },
