@@ -40,6 +40,8 @@ describe('the rule for now', () => {
           expect(Math.abs(time.nowMs - exactMs)).toBeLessThanOrEqual(1);
         }
       }),
+      // In the last step, the clock passes the previous `now`, but does not catch up with the new one.
+      { examples: [[[1, 5, 3], 6]] },
     );
   });
 

@@ -17,10 +17,11 @@ export interface Stamp {
 
 /** Returns the `now` that follows the recorded time when the leader's clocks show `stamp`. */
 export function nowAt({ nowMs, uptimeMs }: Stamp, stamp: Stamp): number {
+  const elapsedMs = Math.max(0, stamp.uptimeMs - uptimeMs);
+  const staysAhead = nowMs + Math.floor(elapsedMs / 2) > stamp.nowMs;
   // Carries over the millisecond that the previous step has rounded off, so that steps of 1 ms add up. With a right
   // clock, that could put `now` a millisecond ahead of it.
-  const carriedMs = nowMs > stamp.nowMs ? uptimeMs % 2 : 0;
-  const elapsedMs = Math.max(0, stamp.uptimeMs - uptimeMs);
+  const carriedMs = staysAhead ? uptimeMs % 2 : 0;
   return Math.max(stamp.nowMs, nowMs + Math.floor((elapsedMs + carriedMs) / 2));
 }
 
