@@ -26,7 +26,7 @@ export function copyPayload(payload: Payload): Uint8Array<ArrayBuffer> {
 }
 
 /** Below this length, a copy is too cheap to be worth avoiding. */
-const viewBytesMin = 64 * 1024;
+export const viewBytesMin = 64 * 1024;
 
 /**
  * Returns received bytes in an array that the user may keep, change or transfer. It is a view only if the bytes are most

@@ -8,7 +8,7 @@ const triesMax = 8;
 export const reusedFrames = createReusedMemory(shortBytesMax, triesMax);
 
 /** Messages between servers and clients of up to this length share the blocks of `Buffer`. */
-const pooledBytesMax = 4096;
+export const pooledBytesMax = 4096;
 
 /** The memory of the messages between servers and clients. A change of a topic needs one buffer for each subscriber. */
 export const reusedMessages = createReusedMemory(pooledBytesMax, 1024);

@@ -1,11 +1,12 @@
 /** The socket of a client on Node.js, based on the package `ws`. */
-import { emitWarning, sharedLookup } from '@synod/core/toolkit';
+import { emitWarning } from '@synod/core/toolkit';
 import { WebSocket } from 'ws';
 import { Callbacks } from '../../sockets/callbacks.js';
 import type { CallbackEvent } from '../../sockets/events.js';
 import { isBun } from '../../sockets/is-bun.js';
 import { linkSocketOptions, nodeLinkPlatform, plainView } from '../link/node-link.js';
 import type { ClientPlatform } from './client-socket.js';
+import { ReusingSocket } from './reusing-socket.js';
 
 /** Without `onEvent`, this many failures in a row cause a warning. */
 const silentFailuresMax = 5;
@@ -37,10 +38,11 @@ export const platform: ClientPlatform = {
   },
   hasHeaders: true,
   dial(url, { onOpen, onMessage, onBytes, onClose }, messageBytesMax, headers) {
+    let connection: ReusingSocket | undefined;
     const socket = new WebSocket(url, {
       ...linkSocketOptions(messageBytesMax),
       autoPong: true,
-      lookup: sharedLookup,
+      createConnection: () => (connection = new ReusingSocket(new URL(url))),
       headers: { ...headers },
     });
     const count = ({ length }: Buffer): void => onBytes(length);
@@ -48,7 +50,10 @@ export const platform: ClientPlatform = {
     else socket.on('upgrade', (response) => socket.once('open', () => response.socket.on('data', count)));
     return socket
       .on('open', onOpen)
-      .on('message', (message: Buffer) => onMessage(plainView(message)))
+      .on('message', (message: Buffer) => {
+        connection?.onMessage();
+        onMessage(plainView(message));
+      })
       .on('error', (error) => onClose(error.message || String(Reflect.get(error, 'code'))))
       .on('close', (code, reason) => onClose(String(reason), code));
   },
