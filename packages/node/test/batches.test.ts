@@ -113,6 +113,21 @@ describe.each(engineNames)('%s', (engine) => {
     expect(applied()).toEqual([1, 2]);
   });
 
+  it.each([
+    ['a small command for the next round', 1000, 4],
+    ['no command that fills a batch', 64 * 1024, 5],
+  ])('delays %s', async (_, length, startedCount) => {
+    const { world, leader, outcomesOf } = await cluster();
+    const before = leader.metrics().proposals;
+    for (const id of ids) world.network.mute(id, leader.id);
+    const submitted = numbers(4).map((n) => leader.submit(Uint8Array.of(n), { timeoutMs: 50 }));
+    await world.pass(1);
+    submitted.push(leader.submit(new Uint8Array(length), { timeoutMs: 50 }));
+    await world.pass(1);
+    expect(leader.metrics().proposals - before).toBe(startedCount);
+    await outcomesOf(submitted);
+  });
+
   it('refuses a flood of large commands while it lasts, instead of keeping a copy of each', async () => {
     const { leader, outcomesOf } = await cluster({ limits: { pendingBytesMax: 2 ** 20 } });
     const command = new Uint8Array(2 ** 19);

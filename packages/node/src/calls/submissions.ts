@@ -56,10 +56,11 @@ type Batch = [Submission, ...Submission[]];
 type End = (submission: Submission, outcome: LogIndex | Error) => void;
 
 const method = 'submitBatch';
-/** Maximum size of a call with several commands, in bytes. */
+/**
+ * Size of a full batch, in bytes. A full batch waits no longer, because its bytes already cost more than its round, and
+ * because no limit on pending bytes counts a command until it starts.
+ */
 const batchBytesMax = 64 * 1024;
-/** Commands of this total size wait no longer, because no limit on pending bytes counts them until they start. */
-const waitingBytesMax = 8 * 2 ** 20;
 
 /** The submitted commands of one node. They reach the leader's log in the order of their submission. */
 export class Submissions {
@@ -116,7 +117,7 @@ export class Submissions {
     if (refusal !== undefined) return submission.reject(refusal);
     this.#window.add(submission);
     this.#waitingBytes += submission.command.length;
-    if (this.#waitingBytes >= waitingBytesMax) this.startWaiting();
+    if (this.#waitingBytes >= batchBytesMax) this.startWaiting();
   }
 
   #start(submissions: readonly Submission[], onEnd: () => void): void {
