@@ -1,8 +1,11 @@
 /** Credentials that expire. The tests move the wall clock, which the server reads at each message of a client. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
 import { deferred } from '@synod/core/toolkit';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { closeCode } from '../src/clients/link/link-handshake.js';
-import { type ClientCall, withSchema } from '../src/index.js';
+import { type ClientCall, type WebSocketServerOptions, withSchema } from '../src/index.js';
 import {
   advanceWallClock,
   callItem,
@@ -18,8 +21,9 @@ import {
 const dayMs = 86_400_000;
 
 /** Starts a server whose tokens are valid for a time from their first use. */
-function startExpiring(validMs = 90 * dayMs, limits = {}) {
+function startExpiring(validMs = 90 * dayMs, limits = {}, listen: WebSocketServerOptions['listen'] = 0) {
   return startServer({
+    listen,
     limits,
     authenticate: () => ({ id: 'ada', expiresAt: new Date(Date.now() + validMs) }),
   });
@@ -54,8 +58,14 @@ it('a client renews its credentials in time, and none of its calls fails', async
 describe('the calls after a renewal', () => {
   /** Renews the credentials while the schema of the call `first` still works, and then makes the call `second`. */
   async function renewDuringSchema() {
-    const hub = await startExpiring();
-    const tab = await startClient(hub.url);
+    const server = createServer();
+    /** The server's end of each connection, oldest first. */
+    const sockets: Socket[] = [];
+    server.on('connection', (socket) => sockets.push(socket));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const hub = await startExpiring(90 * dayMs, {}, { server, path: '/calls' });
+    const tab = await startClient(`ws://127.0.0.1:${(server.address() as AddressInfo).port}/calls`);
     const [arrived, validated] = [deferred(), deferred()];
     const validate = async (value: unknown) => {
       arrived.resolve();
@@ -86,7 +96,7 @@ describe('the calls after a renewal', () => {
     await renew();
     const second = call('second');
     await hub.call('ada', 'echo', 0);
-    return { hub, call, first, second, started, validated, renew };
+    return { hub, sockets, call, first, second, started, validated, renew };
   }
 
   it.each([1, 2])(
@@ -113,9 +123,17 @@ describe('the calls after a renewal', () => {
   });
 
   it('do not wait for a connection that has ended', async () => {
-    const { hub, call, second, started } = await renewDuringSchema();
-    hub.server.disconnect('ada');
+    const { sockets, second, started } = await renewDuringSchema();
+    sockets[0]?.destroy();
+    await second;
+    expect(started).toEqual(['second']);
+  });
+
+  it('have no effect if their own connection ends while they wait', async () => {
+    const { sockets, call, second, started } = await renewDuringSchema();
+    sockets[1]?.destroy();
     await expect(second).rejects.toMatchObject({ code: 'PEER_LOST', effect: 'none' });
+    sockets[0]?.destroy();
     await call('second');
     expect(started).toEqual(['second']);
   });
