@@ -1,13 +1,13 @@
-/** The connection of a client on Node.js: TLS and addresses. */
+/** The connection of a client on Node.js: TLS, addresses and its end. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer as createTlsServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { getCACertificates, setDefaultCACertificates, type TLSSocket } from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createAuthority, issueCertificate } from '../src/certificates.js';
-import { createClient, startClient, startServer } from './test-server.js';
+import { callItem, createClient, messageOf, openRaw, startClient, startServer } from './test-server.js';
 
 describe('with TLS', () => {
   const authority = createAuthority({ name: 'test authority', days: 1 });
@@ -59,4 +59,38 @@ it.runIf(hasIpv6)('a client connects to an IPv6 address (needs ::1)', async () =
   const { url } = await startServer({ listen: { host: '::1', port: 0 } });
   const { call } = await startClient(url);
   expect([url, await call('echo', 1)]).toEqual([expect.stringContaining('[::1]'), 1]);
+});
+
+describe('an end that stops reading and then ends its stream', () => {
+  /** More than the buffers of the operating system hold. */
+  const [count, length] = [40, 500_000];
+
+  it('is lost to the client at once', async () => {
+    const hub = await startServer();
+    const relay = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1');
+    onTestFinished(() => void relay.close());
+    await once(relay, 'listening');
+    const { client, call, events } = createClient(`ws://127.0.0.1:${(relay.address() as AddressInfo).port}`);
+    const started = client.start();
+    const [near] = (await once(relay, 'connection')) as [Socket];
+    const far = connect(Number(new URL(hub.url).port), '127.0.0.1');
+    onTestFinished(() => void [near.destroy(), far.destroy()]);
+    near.pipe(far).pipe(near);
+    await started;
+    near.unpipe(far).pause();
+    const calls = Array.from({ length: count }, () => call('echo', new Uint8Array(length)));
+    near.end();
+    await expect(Promise.race(calls)).rejects.toMatchObject({ code: 'PEER_LOST' });
+    expect(events).toContainEqual(expect.objectContaining({ type: 'down' }));
+  });
+
+  it('is lost to the server at once', async () => {
+    const hub = await startServer();
+    const { socket, tcp } = await openRaw(hub.url, 'ada');
+    socket.pause();
+    socket.send(messageOf(...Array.from({ length: count }, (_, id) => callItem(id + 1, 'bytes', length))));
+    await expect.poll(() => hub.counts.made).toBeGreaterThan(2);
+    tcp.end();
+    await expect.poll(hub.downs).toEqual(['ada: the connection was lost']);
+  });
 });

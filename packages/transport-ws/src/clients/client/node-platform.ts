@@ -47,7 +47,8 @@ export const platform: ClientPlatform = {
     });
     const count = ({ length }: Buffer): void => onBytes(length);
     if (isBun) socket.on('message', count);
-    else socket.on('upgrade', (response) => socket.once('open', () => response.socket.on('data', count)));
+    // After the server's end of the stream, `ws` would wait for ever for writes that the server does not read.
+    else socket.once('open', () => connection?.on('data', count).on('end', () => socket.terminate()));
     return socket
       .on('open', onOpen)
       .on('message', (message: Buffer) => {
