@@ -206,16 +206,28 @@ export class ChangeWriter {
       ) {
         from = origin.parent;
         position = Number(this.#keyIn(origin.parent, origin));
-      } else if (source && !isMoved && element !== undefined) {
-        for (let at = expected; at < expected + lookahead && position === undefined; at++)
-          if (this.#isSame(this.#childAt(source, at), element)) position = at;
-        if (!isContainer(element)) position ??= (removed ?? this.#indexOf(source)).get(element);
-      }
+      } else if (source && !isMoved && element !== undefined)
+        position = this.#find(element, source, expected, removed);
       if (from && position !== undefined) this.#extendRun(pieces, from, position, isMoved);
       else pieces.push([0, this.#describe(element, source, expected, depth + 1) ?? ['value', element]]);
       if (position !== undefined && from?.container === source?.container) expected = position + 1;
     }
     return pieces.some(isShared) ? ['list', pieces] : undefined;
+  }
+
+  /** Returns a position of an element in an old array, and prefers one at or just after `expected`. */
+  #find(
+    element: unknown,
+    source: Place,
+    expected: number,
+    removed?: ReadonlyMap<unknown, number>,
+  ): number | undefined {
+    // One lookup is cheaper than the comparisons, but only if an earlier element has already needed the index.
+    if (typeof element === 'string' && this.#indexes?.get(source.container)?.has(element) === false)
+      return undefined;
+    for (let at = expected; at < expected + lookahead; at++)
+      if (this.#isSame(this.#childAt(source, at), element)) return at;
+    return isContainer(element) ? undefined : (removed ?? this.#indexOf(source)).get(element);
   }
 
   #describeKeyed(keyed: Keyed, replaced: Place | undefined, depth: number): Recipe | undefined {
