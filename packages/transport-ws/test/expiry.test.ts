@@ -5,7 +5,12 @@ import type { AddressInfo, Socket } from 'node:net';
 import { deferred } from '@synod/core/toolkit';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { closeCode } from '../src/clients/link/link-handshake.js';
-import { type ClientCall, type WebSocketServerOptions, withSchema } from '../src/index.js';
+import {
+  type ClientCall,
+  type ClientIdentity,
+  type WebSocketServerOptions,
+  withSchema,
+} from '../src/index.js';
 import {
   advanceWallClock,
   callItem,
@@ -21,7 +26,11 @@ import {
 const dayMs = 86_400_000;
 
 /** Starts a server whose tokens are valid for a time from their first use. */
-function startExpiring(validMs = 90 * dayMs, limits = {}, listen: WebSocketServerOptions['listen'] = 0) {
+function startExpiring(
+  validMs = 90 * dayMs,
+  limits = {},
+  listen: WebSocketServerOptions<ClientIdentity>['listen'] = 0,
+) {
   return startServer({
     listen,
     limits,
