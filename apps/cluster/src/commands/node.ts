@@ -1,5 +1,6 @@
 /** `synod node` and `synod etcd`: run one node in this process, in the foreground. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
 import { isSynodError } from '@synod/core';
 import { withAdvice } from '@synod/node/internal';
 import { describeCauses } from '@synod/telemetry/internal';
@@ -37,6 +38,7 @@ export async function runNodeCommand(program: NodeCommand, args: readonly string
   process.once('uncaughtExceptionMonitor', (error) =>
     report({ type: 'failed', message: error.stack ?? String(error) }),
   );
+  limitHeapGrowth();
   await runNode(flags, new NodeLog(flags)).catch((thrown: unknown) => {
     const error = withAdvice(thrown, { program, directory: directoryOf(flags) });
     report({ type: 'failed', message: describeCauses(error) });
@@ -118,4 +120,16 @@ async function serve(node: RunningNode, options: NodeOptions, flags: Flags, log:
 
 function report(message: NodeReport): void {
   if (process.connected) process.send?.(message);
+}
+
+/**
+ * On a machine with a lot of memory, V8 lets the heap grow to four times its live data before it collects. Keys and
+ * values are outside the heap, so collections are cheap and can be more frequent. V8 reads this flag after each
+ * collection, so the flag can be set at run time.
+ */
+const growthFlag = '--heap-growing-percent';
+
+/** Limits the heap to about twice its live data, unless Node.js was started with an explicit value for this flag. */
+function limitHeapGrowth(): void {
+  if (!process.execArgv.some((flag) => flag.startsWith(growthFlag))) setFlagsFromString(`${growthFlag}=100`);
 }
