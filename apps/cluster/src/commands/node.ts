@@ -38,7 +38,7 @@ export async function runNodeCommand(program: NodeCommand, args: readonly string
   process.once('uncaughtExceptionMonitor', (error) =>
     report({ type: 'failed', message: error.stack ?? String(error) }),
   );
-  limitHeapGrowth();
+  setHeapGrowth();
   await runNode(flags, new NodeLog(flags)).catch((thrown: unknown) => {
     const error = withAdvice(thrown, { program, directory: directoryOf(flags) });
     report({ type: 'failed', message: describeCauses(error) });
@@ -123,13 +123,13 @@ function report(message: NodeReport): void {
 }
 
 /**
- * On a machine with a lot of memory, V8 lets the heap grow to four times its live data before it collects. Keys and
- * values are outside the heap, so collections are cheap and can be more frequent. V8 reads this flag after each
- * collection, so the flag can be set at run time.
+ * Sets how far the heap may grow between two full collections. Each one discards optimized code, and under a small
+ * heap limit V8 would otherwise allow very little growth. V8 reads this flag after each collection, so the flag can be
+ * set at run time.
  */
 const growthFlag = '--heap-growing-percent';
 
-/** Limits the heap to about twice its live data, unless Node.js was started with an explicit value for this flag. */
-function limitHeapGrowth(): void {
-  if (!process.execArgv.some((flag) => flag.startsWith(growthFlag))) setFlagsFromString(`${growthFlag}=100`);
+/** Lets the heap grow to four times its live data, within its limit, unless Node.js was started with this flag. */
+function setHeapGrowth(): void {
+  if (!process.execArgv.some((flag) => flag.startsWith(growthFlag))) setFlagsFromString(`${growthFlag}=300`);
 }
