@@ -13,6 +13,8 @@ it('sends many short strings as JSON', () => {
 it.each<[string, unknown]>([
   ['texts', ['', '\uFEFFa', '_\uFEFFa', '"\\\n\0', 'é😀\u2028']],
   ['half of a surrogate pair', '\ud83d'],
+  ['the second half of a surrogate pair', '\ude00'],
+  ['half of a surrogate pair as a key', { '\ud83d': 1 }],
   ['numbers', [0.1, 1e21, 5e-324, 2 ** 53, -(2 ** 40)]],
   ['records', { b: null, a: [true, {}], constructor: 1 }],
   ['integer keys', { 1000: 0, a: 1 }],

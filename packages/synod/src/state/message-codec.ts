@@ -11,6 +11,8 @@ import { decode, encode, slicedLengthMin } from './codec.js';
 const jsonBytesMax = 1024 * 1024;
 /** The first byte of an array in JSON. In MessagePack, it is a number. */
 const openingBracket = 0x5b;
+/** How JSON begins to escape half of a surrogate pair. JSON would keep that half, whereas MessagePack replaces it. */
+const loneSurrogate = '\\ud';
 
 /** What JSON saves for a short string, in units of what it loses for any other value. */
 const textGain = 4;
@@ -23,8 +25,9 @@ const notJson = Number.NEGATIVE_INFINITY;
 /** Encodes a list of plain data. */
 export function encodeMessage(fields: readonly unknown[]): Uint8Array {
   if (gainOfJson(fields) < gainMin) return encode(fields);
-  const bytes = Buffer.from(JSON.stringify(fields));
-  return bytes.length <= jsonBytesMax ? bytes : encode(fields);
+  const json = JSON.stringify(fields);
+  const bytes = Buffer.from(json);
+  return bytes.length > jsonBytesMax || json.includes(loneSurrogate) ? encode(fields) : bytes;
 }
 
 /** Decodes the result of {@link encodeMessage}. Throws a DecodeError if the bytes are damaged. */
@@ -37,12 +40,10 @@ export function decodeMessage(bytes: Uint8Array): unknown {
   }
 }
 
-/** Estimates the time that JSON saves. Returns `notJson` if JSON and MessagePack would decode to different values. */
+/** Estimates the time that JSON saves. Returns `notJson` for a value that JSON cannot represent, or stores wastefully. */
 function gainOfJson(value: unknown): number {
-  if (typeof value === 'string') {
-    if (!value.isWellFormed()) return notJson;
+  if (typeof value === 'string')
     return (value.length < slicedLengthMin ? 0 : textGain) - value.length / charactersPerUnit;
-  }
   if (typeof value === 'number') return Number.isFinite(value) ? -1 : notJson;
   if (value === null || typeof value === 'boolean') return 0;
   if (typeof value !== 'object' || 'toJSON' in value) return notJson;
