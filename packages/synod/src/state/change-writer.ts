@@ -222,7 +222,7 @@ export class ChangeWriter {
     expected: number,
     removed?: ReadonlyMap<unknown, number>,
   ): number | undefined {
-    // One lookup is cheaper than the comparisons, but only if an earlier element has already needed the index.
+    // If the old array has been indexed already, one lookup shows that a string is new, and saves the comparisons.
     if (typeof element === 'string' && this.#indexes?.get(source.container)?.has(element) === false)
       return undefined;
     for (let at = expected; at < expected + lookahead; at++)
