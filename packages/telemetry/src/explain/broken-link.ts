@@ -43,7 +43,7 @@ function refusal({ nodes, between, links }: Place, view: ClusterView): Cause | u
     return {
       code: 'PEER_REFUSED',
       cause: `The connection between ${between} is not used: ${mismatch}.`,
-      next: `Remove that difference on ${nodes.join(' or ')}.`,
+      next: 'Run all nodes with the same release, the same founding members and the same shared settings.',
     };
   const refused = links.find(isRefused)?.refusal;
   const reason = refused?.reason ?? links.find((link) => failsAtTls(link, view))?.failure;
