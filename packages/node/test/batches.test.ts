@@ -1,7 +1,6 @@
 /** Concurrent commands travel together, but each has its own place in the log and its own outcome. */
 import { SynodError } from '@synod/core';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { PlatformEvent } from '../src/index.js';
 import { Counter } from './counter.js';
 import { engineNames } from './engines.js';
 import { ids, Nodes, type StartOptions, stop } from './nodes.js';
@@ -127,28 +126,6 @@ describe.each(engineNames)('%s', (engine) => {
     await world.pass(1);
     expect(leader.metrics().proposals - before).toBe(startedCount);
     await outcomesOf(submitted);
-  });
-
-  it('keeps a call intact if a listener submits a command while the transport refuses that call', async () => {
-    const emitters: ((event: PlatformEvent) => void)[] = [];
-    const { leader, follower, applied, outcomesOf } = await cluster({
-      onPlatformEvent: (emit) => emitters.push(emit),
-    });
-    const submit = (n: number) => follower.submit(new Uint8Array(64 * 1024).fill(n));
-    const submitted = [submit(1)];
-    let third: Promise<number> | undefined;
-    follower.onEvent(({ event }) => {
-      if (event.type === 'dropped') third = submit(3);
-    });
-    vi.spyOn(follower.platform.transport, 'send').mockImplementationOnce(() => {
-      for (const emit of emitters)
-        emit({ type: 'dropped', peer: leader.id, lane: 'request', reason: 'lane-full' });
-      return false;
-    });
-    submitted.push(submit(2));
-    await settled();
-    expect(await outcomesOf([...submitted, third ?? expect.unreachable()])).toEqual([1, 2, 3]);
-    expect(applied()).toEqual([1, 2, 3]);
   });
 
   it('refuses a flood of large commands while it lasts, instead of keeping a copy of each', async () => {

@@ -1,6 +1,6 @@
 /** Opens a node on a platform whose parts the test chooses, with any engine. */
 import { type Clock, type NodeStorage, Random, type Transport } from '@synod/core';
-import { type Platform, Scheduler, systemClock, systemDefer } from '../src/index.js';
+import { Scheduler, systemClock, systemDefer } from '../src/index.js';
 import {
   type InternalNode,
   type InternalNodeOptions,
@@ -32,8 +32,6 @@ export interface TestSettings
   readonly probedWithinMs?: number;
   /** Gives the platform addresses at which other nodes answer. */
   readonly peerNetwork?: PeerNetwork;
-  /** Gets the function through which the platform passes its events to the node. */
-  readonly onPlatformEvent?: Platform['onEvent'];
 }
 
 /** The parts of a node. */
@@ -53,7 +51,7 @@ export function openTestNode<Result>(
   options: TestParts<Result> & TestSettings,
 ): Promise<InternalNode<Result>> {
   const { engine, storage, transport, clock = systemClock, ...settings } = options;
-  const { tickMs = 50, probedWithinMs, peerNetwork, onPlatformEvent, ...rest } = settings;
+  const { tickMs = 50, probedWithinMs, peerNetwork, ...rest } = settings;
   const network = probedWithinMs === undefined ? peerNetwork : networkOf(probedWithinMs);
   const platform = {
     storage,
@@ -63,7 +61,6 @@ export function openTestNode<Result>(
     scheduler: new Scheduler(clock, systemDefer),
     random: new Random(++starts),
     ...(network && { network }),
-    ...(onPlatformEvent && { onEvent: onPlatformEvent }),
   };
   const timing = { tickMs, electionTicks: 10, heartbeatTicks: 2 };
   return openInternalNode({

@@ -261,7 +261,9 @@ export class PeerLink {
   recordDrop(lane: Lane, reason: DropReason | undefined): void {
     if (this.#dropping[lane] === reason) return;
     this.#dropping[lane] = reason;
-    if (reason !== undefined) this.#settings.onEvent({ type: 'dropped', peer: this.peer, lane, reason });
+    if (reason === undefined) return;
+    // No listener may run within `send`: if it sent too, it could overwrite the buffer that the caller still uses.
+    queueMicrotask(() => this.#settings.onEvent({ type: 'dropped', peer: this.peer, lane, reason }));
   }
 
   get #hasConnection(): boolean {
