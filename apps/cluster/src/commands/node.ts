@@ -1,6 +1,5 @@
 /** `synod node` and `synod etcd`: run one node in this process, in the foreground. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
 import { isSynodError } from '@synod/core';
 import { withAdvice } from '@synod/node/internal';
 import { describeCauses } from '@synod/telemetry/internal';
@@ -38,7 +37,6 @@ export async function runNodeCommand(program: NodeCommand, args: readonly string
   process.once('uncaughtExceptionMonitor', (error) =>
     report({ type: 'failed', message: error.stack ?? String(error) }),
   );
-  setHeapGrowth();
   await runNode(flags, new NodeLog(flags)).catch((thrown: unknown) => {
     const error = withAdvice(thrown, { program, directory: directoryOf(flags) });
     report({ type: 'failed', message: describeCauses(error) });
@@ -120,16 +118,4 @@ async function serve(node: RunningNode, options: NodeOptions, flags: Flags, log:
 
 function report(message: NodeReport): void {
   if (process.connected) process.send?.(message);
-}
-
-/**
- * Sets how far the heap may grow between two full collections. Each one discards optimized code, and under a small
- * heap limit V8 would otherwise allow very little growth. V8 reads this flag after each collection, so the flag can be
- * set at run time.
- */
-const growthFlag = '--heap-growing-percent';
-
-/** Lets the heap grow to four times its live data, within its limit, unless Node.js was started with this flag. */
-function setHeapGrowth(): void {
-  if (!process.execArgv.some((flag) => flag.startsWith(growthFlag))) setFlagsFromString(`${growthFlag}=300`);
 }
