@@ -11,7 +11,10 @@ import { decode, encode, slicedLengthMin } from './codec.js';
 const jsonBytesMax = 1024 * 1024;
 /** The first byte of an array in JSON. In MessagePack, it is a number. */
 const openingBracket = 0x5b;
-/** How JSON begins to escape half of a surrogate pair. JSON would keep that half, whereas MessagePack replaces it. */
+/**
+ * JSON writes half of a surrogate pair as an escape that starts with this text. Such a message is sent as MessagePack,
+ * which replaces the half, so that a string decodes to the same value in every message.
+ */
 const loneSurrogate = '\\ud';
 
 /** What JSON saves for a short string, in units of what it loses for any other value. */
@@ -40,7 +43,10 @@ export function decodeMessage(bytes: Uint8Array): unknown {
   }
 }
 
-/** Estimates the time that JSON saves. Returns `notJson` for a value that JSON cannot represent, or stores wastefully. */
+/**
+ * Estimates the time that JSON saves. Returns `notJson` if JSON cannot represent the value, or if it contains an object
+ * such as `{ 1000: 0 }`, which would take too much memory after `JSON.parse`.
+ */
 function gainOfJson(value: unknown): number {
   if (typeof value === 'string')
     return (value.length < slicedLengthMin ? 0 : textGain) - value.length / charactersPerUnit;
