@@ -33,6 +33,8 @@ export class ViewQuery {
   reads: ReadSet<ViewQuery> | undefined;
   /** Memory of `result` and `reads`, in bytes. */
   heldBytes = 0;
+  /** Whether its last viewer has gone. That can happen during a run, because the function may disconnect a user. */
+  isReleased = false;
   costMs = 0;
   readyMs = 0;
 
@@ -87,6 +89,7 @@ export class ViewQueries implements ChangeListener {
     const startMs = this.#clock.now();
     const reads = new ReadSet(query);
     const result = this.#resultOf(query, reads);
+    if (query.isReleased) return result;
     query.result = result;
     query.heldBytes = typeof result === 'object' && 'bytes' in result ? result.bytes.length : 0;
     const readsBytes = sizeOf(reads);
@@ -111,6 +114,12 @@ export class ViewQueries implements ChangeListener {
     query.reads = undefined;
     this.#untracked.delete(query);
     query.onOutdated();
+  }
+
+  /** Discards the result of a query, and keeps no later one. */
+  release(query: ViewQuery): void {
+    query.isReleased = true;
+    this.outdate(query);
   }
 
   changed(container: Container, key: Key): void {

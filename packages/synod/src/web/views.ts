@@ -276,12 +276,12 @@ export class Views {
     viewer.deliver?.(undefined);
     viewer.deliver = undefined;
     for (const set of [this.#viewers, this.#unconfirmed, this.#turns, shared.viewers]) set.delete(viewer);
-    this.#queries.outdate(viewer.gate);
+    this.#queries.release(viewer.gate);
     if (shared.viewers.size > 0) return;
     shared.stopTimer?.();
     this.#shared.get(shared.view)?.delete(shared.key);
     this.#argsBytes -= shared.argsBytes;
-    this.#queries.outdate(shared.query);
+    this.#queries.release(shared.query);
   }
 }
 

@@ -335,6 +335,17 @@ describe('memory', () => {
     expect(views.heldBytes).toBe(0);
   });
 
+  it.each(['allow', 'select'])('is freed if the viewer is disconnected from within %s', async (name) => {
+    const { node, views, pass } = await clusterOf('n1');
+    const disconnect = (state: Rooms) => {
+      viewer.leave();
+      return search(state, '') >= 0;
+    };
+    const viewer = follow(node, viewOf({ allow: everyone, [name]: disconnect }), 'eve');
+    await pass(200);
+    expect([viewer.seen, views.heldBytes]).toEqual([[], 0]);
+  });
+
   it('counts a shared value once, and divides it among its viewers', async () => {
     const { node, views, pass } = await clusterOf('n1');
     views.bytesMax = 100_000;
