@@ -280,11 +280,9 @@ export class ChangeWriter {
 
   #indexOf({ container }: Place): ReadonlyMap<unknown, number> {
     this.#indexes ??= new Map();
-    const known = this.#indexes.get(container);
-    if (known !== undefined) return known;
-    const members = membersOf(this.#tree.current(container));
-    const index = new Map<unknown, number>();
-    for (let at = 0; at < members.length; at++) index.set(members[at], at);
+    const index =
+      this.#indexes.get(container) ??
+      new Map(membersOf(this.#tree.current(container)).map((member, at) => [member, at]));
     this.#indexes.set(container, index);
     return index;
   }
